@@ -13,7 +13,7 @@ import { LoginThrottle } from './throttle.ts'
 export type LoginParts = {
   readonly store: AccountStore
   readonly clock: Clock
-  /** By the configuration in force. */
+  /** Returns the login settings of the current configuration. */
   readonly settings: () => { readonly proxy?: ProxySettings; readonly openId?: OpenIdSettings }
   readonly log: (level: 'info' | 'warn', sentence: string) => void
 }
@@ -21,7 +21,10 @@ export type LoginParts = {
 const WARN_EVERY_MS = 10_000
 const NO_PROVIDER = failure('not-configured', 'No identity provider is configured.')
 
-/** All ways to log in. None depends on another, and nothing is cached: what is revoked fails at its next request. */
+/**
+ * Implements all login methods, which are independent of each other. Nothing is cached, so a revoked credential fails
+ * on its next request.
+ */
 export class LoginService implements Logins {
   readonly #parts: LoginParts
   readonly #sessions: Sessions
@@ -38,7 +41,7 @@ export class LoginService implements Logins {
   ways() {
     const users = this.#parts.store.list('user')
     const { openId } = this.#parts.settings()
-    // If the accounts cannot be read, an attempt to log in says so.
+    // If the accounts cannot be read, the password form is still offered so that a login attempt reports the error.
     return { password: !users.ok || users.value.length > 0, openId: openId && { label: openId.label } }
   }
 
@@ -61,7 +64,7 @@ export class LoginService implements Logins {
     const user = found.value ?? { name, hash: '' }
     const checked = await this.#throttle.attempt(source, () => isPassword(password, user.hash))
     if (!checked.ok) {
-      // An unknown name may be a password that was typed into the wrong field.
+      // An unknown name is not logged, because it may be a password typed into the wrong field.
       this.#warn('password', `A login as ${found.value?.name ?? 'an unknown user'} from ${source} failed.`)
       return checked
     }
@@ -143,7 +146,7 @@ export class LoginService implements Logins {
     return failed
   }
 
-  /** Strangers can cause these, and must not be able to fill the log. */
+  /** Logs a rate-limited warning, so that unauthenticated clients cannot flood the log. */
   #warn(topic: string, sentence: string): void {
     const nowMs = this.#parts.clock.now().monoMs
     if (nowMs - (this.#warnedMs.get(topic) ?? Number.NEGATIVE_INFINITY) < WARN_EVERY_MS) return

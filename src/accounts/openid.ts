@@ -17,12 +17,12 @@ export type OpenIdSettings = RoleGroups & {
 type Person = { readonly name: string; readonly groups: readonly string[] }
 
 const TIMEOUT_S = 5
-/** Anybody can start a login, and each one holds a connection to the provider. */
+/** Concurrent logins are limited because anyone can start one, and each holds a connection to the provider. */
 export const MAX_OPENID_CALLS = 4
 
 /**
- * The authorization code flow with PKCE. State, nonce and verifier follow from one secret that the browser keeps, so
- * a login that is never finished leaves nothing here.
+ * Implements the authorization code flow with PKCE. The state, nonce and verifier are derived from one secret that the
+ * browser keeps, so an abandoned login leaves no state on the server.
  */
 export class OpenId {
   #calls = 0
@@ -51,9 +51,9 @@ export class OpenId {
           pkceCodeVerifier: derive(attempt, 'verifier'),
         }),
       )
-      // With an expected nonce the library insists on an ID token.
+      // The library requires an ID token whenever a nonce is expected.
       const id = tokens.claims() as client.IDToken
-      // Many providers keep all but the subject out of it.
+      // Many providers put only the subject in the ID token and serve the other claims from the userinfo endpoint.
       const isComplete = settings.groupsClaim in id && 'preferred_username' in id
       const hasMore = !isComplete && provider.serverMetadata().userinfo_endpoint !== undefined
       const claims = { ...(hasMore ? await client.fetchUserInfo(provider, tokens.access_token, id.sub) : {}), ...id }
@@ -64,7 +64,10 @@ export class OpenId {
     })
   }
 
-  /** Discovery is not cached: it finds a dead provider before a person is sent there. */
+  /**
+   * Runs discovery and then `use`. Discovery is not cached, so that an outage is detected before the user is
+   * redirected.
+   */
   async #withProvider<Value>(
     { issuer, clientId, clientSecret }: OpenIdSettings,
     use: (provider: client.Configuration, login: ClientLogin) => Promise<Value>,
@@ -79,7 +82,7 @@ export class OpenId {
       const login = new ClientLogin(clientId, clientSecret.reveal())
       provider = await client.discovery(url, clientId, undefined, login.authenticate, {
         timeout: TIMEOUT_S,
-        // The configuration allows plain HTTP only on this machine.
+        // The configuration allows plain HTTP only for a provider on this machine.
         execute: url.protocol === 'http:' ? [client.allowInsecureRequests] : [],
       })
       return { ok: true, ...(await use(provider, login)) }
@@ -93,9 +96,9 @@ export class OpenId {
 }
 
 /**
- * Sends the client's id and secret to the token endpoint. RFC 6749, 2.3.1 has both form-encoded inside basic authentication,
- * but some providers do not decode them. Dashes, dots and underscores, which openid-client would encode, are therefore
- * sent as they are, and both kinds of provider read them alike.
+ * Authenticates the client at the token endpoint. RFC 6749, 2.3.1 requires the ID and secret to be form-encoded inside
+ * basic authentication, but some providers do not decode them. Unlike openid-client, this class leaves dashes, dots and
+ * underscores unencoded, which works with both kinds of provider.
  */
 class ClientLogin {
   readonly #secret: string
@@ -114,7 +117,10 @@ class ClientLogin {
     else headers.set('authorization', `Basic ${btoa(this.#basic)}`)
   }
 
-  /** If the provider refuses a login that had to be encoded, it is sent once more in the form, which all providers decode. */
+  /**
+   * Runs the request. If the provider rejects credentials that needed encoding, it retries with them in the form body,
+   * which all providers decode.
+   */
   async send<Value>(request: () => Promise<Value>): Promise<Value> {
     try {
       return await request()
@@ -133,7 +139,7 @@ function isText(value: unknown): value is string {
   return typeof value === 'string' && value !== ''
 }
 
-/** Messages and OAuth's error code only: the other details of these errors can hold tokens. */
+/** Describes an error by its message and OAuth error code only, because its other fields can contain tokens. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown error'
   if (error instanceof client.WWWAuthenticateChallengeError) return 'not authorized; check clientId and clientSecret'

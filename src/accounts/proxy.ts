@@ -12,7 +12,9 @@ export type ProxySettings = RoleGroups & {
 
 const SECRET_HEADER = 'X-Proxy-Secret'
 
-/** A secret that cannot be read lets nobody in. */
+/**
+ * Reports whether the request carries the proxy's secret. If the configured secret is unreadable, no request matches.
+ */
 export function showsSecret(shown: Credentials, { secret }: ProxySettings): boolean {
   const given = shown.header(SECRET_HEADER)
   try {
@@ -23,7 +25,10 @@ export function showsSecret(shown: Credentials, { secret }: ProxySettings): bool
   }
 }
 
-/** Whom a proxy that has done the login names. Anybody can send its headers, so they count only with the secret. */
+/**
+ * Returns the user that an authenticating proxy names. Anyone can send these headers, so the proxy's secret is
+ * required.
+ */
 export function proxyUser(shown: Credentials, settings: ProxySettings): Identified {
   // Proxies send UTF-8, and Node reads headers as Latin-1.
   const text = (header: string) => Buffer.from(shown.header(header) ?? '', 'latin1').toString()

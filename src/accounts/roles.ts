@@ -1,6 +1,6 @@
 import type { Role } from '../ports/access.ts'
 
-/** The groups that give each role; `*` stands for everybody who is logged in. */
+/** The groups that grant each role. `*` matches every authenticated user. */
 export type RoleGroups = { readonly operators: readonly string[]; readonly viewers: readonly string[] }
 
 export function roleOf(groups: readonly string[], { operators, viewers }: RoleGroups): Role | undefined {

@@ -27,7 +27,7 @@ function rig() {
   return { store, other, clock, open, isValid }
 }
 
-it.each(['password', 'openid'] as const)('a session by %s expires', (via) => {
+it.each(['password', 'openid'] as const)('a session opened by %s expires after its lifetime', (via) => {
   const { clock, open, isValid } = rig()
   const session = open('anna', via)
   clock.ms = SESSION_MS[via] - 1
@@ -36,7 +36,7 @@ it.each(['password', 'openid'] as const)('a session by %s expires', (via) => {
   expect(isValid(session)).toBe(false)
 })
 
-it('one session too many ends the oldest of that user only', () => {
+it('exceeding the session limit ends the oldest session of that user only', () => {
   const { open, isValid } = rig()
   const all = [open('other'), ...Array.from({ length: MAX_SESSIONS_PER_USER + 1 }, () => open())]
   expect(all.filter((session) => !isValid(session))).toEqual([all[1]])
@@ -50,7 +50,7 @@ it('while the file cannot be written, a bounded number of sessions is kept in me
   expect(all.filter((session) => !isValid(session))).toEqual([all[0]])
 })
 
-it('accounts that a newer version wrote are not used', () => {
+it('an account store written by a newer version is not used', () => {
   const { store, other, open } = rig()
   open()
   store.close()

@@ -5,15 +5,17 @@ import type { Clock } from '../ports/clock.ts'
 import { digest, randomSecret } from './secrets.ts'
 
 const DAY_MS = 86_400_000
-/** The provider is asked for a person's groups only at the login, so its sessions are short. */
+/** The session lifetimes. OpenID sessions are short because the user's groups are fetched only at login. */
 export const SESSION_MS = { password: 30 * DAY_MS, openid: DAY_MS }
 export const MAX_UNSAVED_SESSIONS = 100
 
-/** Sessions by their cookie, of which only a digest is kept. */
+/** Stores login sessions, keyed by a digest of the cookie value. */
 export class Sessions {
   readonly #store: AccountStore
   readonly #clock: Clock
-  /** A full disk must not keep out the person who comes to look at it. These last until a restart. */
+  /**
+   * Sessions that could not be stored. They last until a restart, so that a full disk does not lock out the operator.
+   */
   readonly #unsaved = new Map<string, StoredSession>()
 
   constructor(store: AccountStore, clock: Clock) {

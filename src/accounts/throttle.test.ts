@@ -5,7 +5,7 @@ import { FORGET_AFTER_MS, FREE_FAILURES, LoginThrottle, MAX_QUEUED_LOGINS, PAUSE
 function rig() {
   const clock = { ms: 0, pace: 1, now: () => ahead(clock.ms), sleep: vi.fn(async () => {}) }
   const throttle = new LoginThrottle(clock)
-  /** How long the caller is asked to wait. */
+  /** Attempts a login and returns how long the caller is asked to wait. */
   const attempt = async (isRight = false) => {
     const answer = await throttle.attempt('one', async () => isRight)
     return answer.ok ? 0 : (answer.retryInMs ?? 0)
@@ -13,7 +13,7 @@ function rig() {
   return { clock, throttle, attempt }
 }
 
-it('after five failures the wait doubles up to a minute, even for the right password, and is forgotten in time', async () => {
+it('after five failures the login delay doubles up to a minute, applies to the right password too, and eventually resets', async () => {
   const { clock, attempt } = rig()
   for (let n = 0; n < FREE_FAILURES; n++) expect([await attempt(true), await attempt()]).toEqual([0, 0])
   expect(clock.sleep.mock.calls).toEqual(Array(FREE_FAILURES).fill([PAUSE_AFTER_FAILURE_MS]))
@@ -26,7 +26,7 @@ it('after five failures the wait doubles up to a minute, even for the right pass
   expect([await attempt(), await attempt()]).toEqual([0, 0])
 })
 
-it('of a thousand logins from as many addresses one is checked at a time, and few wait', async () => {
+it('a thousand logins from different addresses are checked one at a time, with a short queue', async () => {
   const { throttle } = rig()
   const checked = Promise.withResolvers<boolean>()
   const check = vi.fn(() => checked.promise)

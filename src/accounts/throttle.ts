@@ -7,16 +7,16 @@ export const FREE_FAILURES = 5
 export const MAX_WAIT_MS = 60_000
 export const MAX_QUEUED_LOGINS = 16
 export const FORGET_AFTER_MS = 15 * 60_000
-/** Bounds the guesses from all addresses together, and with them the CPU used and the addresses remembered. */
+/** This pause limits the total rate of guesses, and with it the CPU usage and the number of tracked addresses. */
 export const PAUSE_AFTER_FAILURE_MS = 500
 
 /**
- * Checks passwords one at a time: scrypt shares Node's four worker threads with the name lookups of probes. Failures
- * count against their address and never against the account, so that a stranger cannot lock its owner out.
+ * Checks passwords one at a time, because scrypt shares Node's four worker threads with the probes' DNS lookups.
+ * Failures count against the client's address rather than the account, so that an attacker cannot lock a user out.
  */
 export class LoginThrottle {
   readonly #clock: Clock
-  /** The one that tried longest ago comes first. */
+  /** The failures per client address, ordered from the least to the most recent attempt. */
   readonly #sources = new Map<string, { failures: number; lastMs: number }>()
   #queue: Promise<unknown> = Promise.resolve()
   #queued = 0
@@ -32,13 +32,13 @@ export class LoginThrottle {
     const waitMs = record.lastMs + waitAfter(record.failures) - nowMs
     if (waitMs > 0) return later('Too many failed logins from this address.', waitMs)
     if (this.#queued >= MAX_QUEUED_LOGINS) return later('Too many logins are waiting.', 1000)
-    // Counted in advance, or guesses that are sent together would all be free.
+    // The attempt is counted as a failure in advance, so that concurrent guesses are throttled too.
     record.failures += 1
     record.lastMs = nowMs
     this.#sources.delete(source)
     this.#sources.set(source, record)
     if (!(await this.#inTurn(check))) return failure('unauthorized', 'The name or the password is wrong.')
-    // Earlier failures stay: a viewer could otherwise log in between guesses at an operator's password.
+    // Earlier failures are kept. Otherwise a viewer could reset the count between guesses at an operator's password.
     record.failures -= 1
     return { ok: true }
   }

@@ -1,19 +1,19 @@
 export const HOOK_PATH = '/hooks/alertmanager'
 
-/** Names that are only known within a network: nobody puts a server with a redirect to https before these. */
+/** Matches host names on private networks, which rarely sit behind a redirect to https. */
 const INSIDE =
   /(?:^[^.]+|\.(?:local|lan|home|internal|intranet|localdomain|home\.arpa|svc|cluster\.local|test|localhost))$/i
 const ADDRESS = /^(?:\d+\.\d+\.\d+\.\d+|\[.*\])$/
 const BALANCER = /(?:^|[.-])(?:lb|vip|haproxy|proxy|ha|balancer|loadbalancer|ingress|gateway|gw|virtual)\d*(?:[.-]|$)/i
 
-/** An address as it may be shown: without user, path and query, each of which may hold a token. */
+/** Returns a URL that is safe to print. The user, path and query are removed because they may contain a token. */
 export function shownAddress(url: string): string {
   if (!URL.canParse(url)) return 'its address'
   const { protocol, host, pathname } = new URL(url)
   return `${protocol}//${host}${isHook(url) ? pathname : pathname === '/' ? '' : '/...'}`
 }
 
-/** Whether it is the hook of a relay, by its path. */
+/** Reports whether the URL has the path of a relay's Alertmanager hook. */
 export function isHook(url: string): boolean {
   return URL.canParse(url) && new URL(url).pathname.replace(/\/+$/, '').endsWith(HOOK_PATH)
 }
@@ -22,16 +22,16 @@ export function hostOf(url: string): string {
   return URL.canParse(url) ? new URL(url).host : ''
 }
 
-/** By its name only: a guess. */
+/** Guesses from the host name whether the URL points to a load balancer. */
 export function looksBalanced(url: string): boolean {
   return URL.canParse(url) && BALANCER.test(new URL(url).hostname)
 }
 
-/** Why a POST to it may be answered with a redirect; undefined where nothing suggests that. */
+/** Returns why a POST to the URL is likely to be redirected, or undefined if nothing suggests a redirect. */
 export function redirectSuspicion(url: string): string | undefined {
   const { protocol, hostname, port, pathname } = new URL(url)
   const outside = !ADDRESS.test(hostname) && !INSIDE.test(hostname)
-  // What is left of a port that is not the scheme's own.
+  // `port` is empty if it is the default port of the scheme.
   if (protocol === 'http:' && port === '443') return 'it says http and names the port of https'
   if (protocol === 'https:' && port === '80') return 'it says https and names the port of http'
   if (protocol === 'http:' && port === '' && outside) return 'it says http, and public servers send that on to https'
@@ -40,7 +40,7 @@ export function redirectSuspicion(url: string): string | undefined {
   return undefined
 }
 
-/** The hook of a relay that was named by its address alone. */
+/** Appends the hook path to a relay URL that has no path. */
 export function hookAddress(relay: string): string {
   if (!URL.canParse(relay)) return relay
   const url = new URL(relay)
@@ -48,7 +48,7 @@ export function hookAddress(relay: string): string {
   return url.href
 }
 
-/** What a webhook posts to that is known to take no notification of Alertmanager, and what to give instead. */
+/** A service that is known to reject Alertmanager webhooks, with advice on what to configure instead. */
 export type Deaf = { readonly what: string; readonly answer: string; readonly remedy: string }
 
 const ITSELF: Deaf = {
@@ -65,8 +65,9 @@ const another = (what: string, remedy: string): Deaf => ({
 })
 
 /**
- * Services that take messages in a form of their own, by host and path. Alertmanager posts one form to every webhook
- * (notify/webhook/webhook.go), and a 4xx is not tried again. A path such as /api/v1/alerts alone is anybody's.
+ * Services that expect their own payload format, matched by host and path. Alertmanager posts the same format to every
+ * webhook (notify/webhook/webhook.go) and does not retry after a 4xx. A path such as /api/v1/alerts is too generic to
+ * identify a service.
  */
 const KNOWN: readonly (readonly [address: RegExp, deaf: Deaf])[] = [
   [/^[^/]*\/(?:.*\/)?api\/v2\/(?:alerts(?:\/groups)?|silences?|status|receivers)\/*$/, ITSELF],

@@ -14,7 +14,7 @@ const check = (text: string) => {
   return checkAlertmanager(document, OPTIONS)
 }
 
-/** Keys that mean something, with values of any shape. */
+/** Generates documents with real Alertmanager keys and values of any shape. */
 const anything = fc.letrec<{ value: unknown }>((tie) => ({
   value: fc.oneof(
     { maxDepth: 6 },
@@ -71,8 +71,8 @@ const anything = fc.letrec<{ value: unknown }>((tie) => ({
   ),
 })).value
 
-describe('whatever is in the file', () => {
-  it('is read without a throw, and every finding is whole', () => {
+describe('arbitrary input', () => {
+  it('checking any document never throws and returns complete findings', () => {
     fc.assert(
       fc.property(anything, (data) => {
         const { findings } = checkAlertmanager({ data, ...nowhere }, OPTIONS)
@@ -86,7 +86,7 @@ describe('whatever is in the file', () => {
     )
   })
 
-  it('has its findings at their places, in their order', () => {
+  it('findings have positions and are sorted by them', () => {
     const { findings } = check(
       'route:\n  receiver: a\n  routes:\n    - receiver: b\n      matchers: [x]\nreceivers:\n  - name: a\n  - name: a\n',
     )
@@ -102,8 +102,8 @@ describe('whatever is in the file', () => {
   })
 })
 
-describe('the tree', () => {
-  it('gives every alert at least one route, and each a period above its repetition', () => {
+describe('the routing tree', () => {
+  it('every alert matches at least one route, whose period exceeds its repeat interval', () => {
     fc.assert(
       fc.property(anything, fc.dictionary(fc.string(), fc.string()), (data, labels) => {
         const { model } = checkAlertmanager({ data: { route: data }, ...nowhere }, OPTIONS)
@@ -113,7 +113,7 @@ describe('the tree', () => {
     )
   })
 
-  it('takes anchors and merges as they are meant', () => {
+  it('YAML anchors and merge keys are resolved', () => {
     const { model } = check(
       'x: &base { receiver: a, repeat_interval: 1h }\nroute:\n  <<: *base\n  routes:\n    - <<: *base\n      receiver: b\n      matchers: [a="b"]\nreceivers: [{ name: a }, { name: b }]\n',
     )

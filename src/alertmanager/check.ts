@@ -30,18 +30,18 @@ const CHECKS: readonly Check[] = [
 
 export type PlacedFinding = Finding & { readonly line?: number; readonly column?: number }
 
-/** Where an alert goes: one receiver each, with how often it is sent again while it goes on firing. */
+/** A receiver that an alert is routed to, and how often the notification repeats while the alert keeps firing. */
 export type Way = { readonly receiver: string; readonly tellsSomebody: boolean; readonly everyMs: number }
 
 export type Report = {
-  /** In the order of the file. */
+  /** The findings, sorted by their position in the file. */
   readonly findings: readonly PlacedFinding[]
   readonly deadMan: readonly Way[]
   readonly critical: readonly Way[]
   readonly model: Model
 }
 
-/** Reads a parsed alertmanager.yml as Alertmanager does, and names its traps. Never throws, whatever its shape. */
+/** Interprets a parsed alertmanager.yml as Alertmanager does and reports its pitfalls. It never throws. */
 export function checkAlertmanager(source: Source, options: CheckOptions): Report {
   const findings: Finding[] = []
   const model = modelOf(source, options, findings)
@@ -54,7 +54,7 @@ export function checkAlertmanager(source: Source, options: CheckOptions): Report
   }
 }
 
-/** Findings with their places, in the order of the file; the same one twice is reported once. */
+/** Adds a line and column to each finding, removes duplicates and sorts the findings by position. */
 export function placed(findings: readonly Finding[], source: Source): readonly PlacedFinding[] {
   const seen = new Set<string>()
   return findings

@@ -1,10 +1,10 @@
 const UNITS_MS = { y: 31_536_000_000, w: 604_800_000, d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as const
 const DURATION = /^(?:(\d+)y)?(?:(\d+)w)?(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?(?:(\d+)ms)?$/
 
-/** What 63 bits of nanoseconds hold: about 292 years. */
+/** The longest duration that fits in 63 bits of nanoseconds, about 292 years. */
 const MAX_MS = 9_223_372_036_854
 
-/** Milliseconds of a duration as Prometheus writes it (`model.ParseDuration`): `1d12h`, `90s`, `0`. */
+/** Parses a Prometheus duration (`model.ParseDuration`) such as `1d12h`, `90s` or `0` into milliseconds. */
 export function parseDuration(text: string): number | undefined {
   if (text === '0') return 0
   const found = DURATION.exec(text)
@@ -17,7 +17,7 @@ export function formatDuration(ms: number): string {
   let rest = ms
   let text = ''
   for (const [unit, size] of Object.entries(UNITS_MS)) {
-    // Weeks and years are read more easily as days.
+    // Weeks and years are easier to read as days.
     if (unit === 'y' || unit === 'w') continue
     const amount = Math.floor(rest / size)
     if (amount > 0) text += `${amount}${unit}`

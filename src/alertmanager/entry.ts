@@ -1,12 +1,12 @@
 export type Path = readonly (string | number)[]
 
-/** A parsed YAML file that still knows where each of its values stands. Lines and columns count from 1. */
+/** A parsed YAML file that can look up the position of each value. Lines and columns start at 1. */
 export type Source = {
   readonly data: unknown
   position(path: Path, at?: 'key' | 'value'): { readonly line: number; readonly column: number } | undefined
 }
 
-/** A scalar without quotes as it is written: what it means depends on what is asked of it. Null is null. */
+/** The source text of an unquoted scalar other than null. Its type depends on the key that it is used for. */
 export class Unquoted {
   readonly text: string
 
@@ -15,11 +15,11 @@ export class Unquoted {
   }
 }
 
-/** The words of gopkg.in/yaml.v2 (resolve.go), with which Alertmanager reads. */
+/** The spellings of booleans in gopkg.in/yaml.v2 (resolve.go), the parser that Alertmanager uses. */
 const TRUE = /^(?:[yY]|yes|Yes|YES|on|On|ON|true|True|TRUE)$/
 const FALSE = /^(?:[nN]|no|No|NO|off|Off|OFF|false|False|FALSE)$/
 
-/** A place in the file, whether something is there or not: whatever its shape, asking it never throws. */
+/** A location in the file, which may or may not hold a value. Its accessors never throw, whatever the value is. */
 export class Entry {
   readonly value: unknown
   readonly path: Path
@@ -29,7 +29,7 @@ export class Entry {
     this.path = path
   }
 
-  /** It is written there, and be it as null. */
+  /** Whether the key is present in the file, even if its value is null. */
   get given(): boolean {
     return this.value !== undefined
   }
@@ -43,7 +43,7 @@ export class Entry {
     )
   }
 
-  /** A scalar that is not in quotes, and so may be a number or a word for yes and no. */
+  /** Whether the value is an unquoted scalar, which may be read as a number or a boolean. */
   get isUnquoted(): boolean {
     return this.value instanceof Unquoted || typeof this.value === 'number' || typeof this.value === 'boolean'
   }
@@ -53,7 +53,7 @@ export class Entry {
     return new Entry(own ? (this.value as Record<string, unknown>)[key] : undefined, [...this.path, key])
   }
 
-  /** Of a list; none of anything else. */
+  /** Returns the items of a list, or an empty array for any other value. */
   items(): Entry[] {
     return Array.isArray(this.value) ? this.value.map((item, index) => new Entry(item, [...this.path, index])) : []
   }
@@ -62,7 +62,7 @@ export class Entry {
     return this.isMap ? Object.keys(this.value as object).map((key) => [key, this.get(key)] as const) : []
   }
 
-  /** Of a scalar. Null is none. */
+  /** Returns the text of a scalar, or undefined for null and any other value. */
   text(): string | undefined {
     if (this.value instanceof Unquoted) return this.value.text
     return ['string', 'number', 'boolean'].includes(typeof this.value) ? String(this.value) : undefined
@@ -72,7 +72,7 @@ export class Entry {
     return this.items().flatMap((item) => item.text() ?? [])
   }
 
-  /** As Alertmanager's YAML 1.1 reads it: `yes` and `off` are words for it, too. In quotes they are text. */
+  /** Parses a boolean by YAML 1.1, as Alertmanager does: `yes` and `off` count too, but not in quotes. */
   flag(): boolean | undefined {
     const text = this.isUnquoted ? (this.text() ?? '') : ''
     if (TRUE.test(text)) return true

@@ -2,7 +2,7 @@ import type { Entry, Path } from './entry.ts'
 
 export type FindingSeverity = 'error' | 'warning' | 'note'
 
-/** Every trap that is known, each with a stable code. */
+/** The stable codes of all known pitfalls. */
 export const FINDING_CODES = [
   'malformed',
   'key-unknown',
@@ -49,16 +49,16 @@ export type FindingCode = (typeof FINDING_CODES)[number]
 
 export type Finding = {
   readonly code: FindingCode
-  /** `error`: alerts get lost, or Alertmanager refuses the file. `warning`: they may. `note`: worth knowing. */
+  /** An `error` means that alerts are lost or the file is rejected. A `warning` means that this may happen. */
   readonly severity: FindingSeverity
   readonly path: Path
-  /** Whether it is the key or its value that is wrong. */
+  /** Whether the finding points to the key or to its value. */
   readonly at: 'key' | 'value'
-  /** What is the case. */
+  /** The description of the problem. */
   readonly sentence: string
-  /** Why that hurts. */
+  /** The consequence of the problem. */
   readonly why: string
-  /** What to do about it. */
+  /** The suggested fix. */
   readonly remedy: string
 }
 

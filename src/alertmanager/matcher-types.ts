@@ -4,7 +4,7 @@ export type Matcher = {
   readonly name: string
   readonly operator: Operator
   readonly value: string
-  /** Missing where the regular expression cannot be read here: such a matcher counts as one that does not match. */
+  /** Tests a label value. It is undefined for an untranslatable expression, and the matcher then never matches. */
   readonly test?: (value: string) => boolean
 }
 

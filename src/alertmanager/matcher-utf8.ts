@@ -1,14 +1,17 @@
 import type { Operator, RawMatcher } from './matcher-types.ts'
 
 const TOKEN = /\s*(?:([{},])|(=~|!=|!~|=)|("(?:[^"\\\n]|\\.)*")|([^\s{}!=~,\\"'`]+))/y
-/** Of a text in Go: `strconv.Unquote`. */
+/** Matches the escape sequences of Go's `strconv.Unquote`. */
 const ESCAPE = /\\(?:([abfnrtv\\"])|x([\da-fA-F]{2})|([0-3][0-7]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([\s\S]?))/g
 const LETTERS: Readonly<Record<string, string>> = {
   ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' },
   ...{ '\\': '\\', '"': '"' },
 }
 
-/** Matchers with any names, such as `"dotted.name"="x"` (matcher/parse of Alertmanager 0.27); undefined where these are none. */
+/**
+ * Parses matchers with arbitrary label names, such as `"dotted.name"="x"` (matcher/parse in Alertmanager 0.27). Returns
+ * undefined if the text is invalid.
+ */
 export function readUtf8Matchers(text: string): readonly RawMatcher[] | undefined {
   const tokens = tokensOf(text)
   if (tokens === undefined) return undefined

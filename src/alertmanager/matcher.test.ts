@@ -31,7 +31,7 @@ describe('matchers', () => {
     ["a=''", ["a|=|''"]],
     ['{}', []],
     ['', []],
-  ])('%s', (text, expected) => expect(read(text)).toEqual(expected))
+  ])('the matcher %s is parsed', (text, expected) => expect(read(text)).toEqual(expected))
 
   it.each([
     'severity',
@@ -47,9 +47,9 @@ describe('matchers', () => {
     'a==b,c',
     String.raw`a="b\"`,
     'a="b" or c="d"',
-  ])('%s is none', (text) => expect(read(text)).toEqual(expect.any(String)))
+  ])('the invalid matcher %s is rejected', (text) => expect(read(text)).toEqual(expect.any(String)))
 
-  it('match what they say, a missing label as an empty one', () => {
+  it('matchers compare labels and treat a missing label as empty', () => {
     const match = (text: string, labels: Record<string, string>) => {
       const parsed = parseMatchers(text)
       return parsed.ok && allMatch(parsed.matchers, labels)
@@ -61,11 +61,11 @@ describe('matchers', () => {
     expect(match('a!~"x.*"', {})).toBe(true)
     expect(match('constructor=""', {})).toBe(true)
     expect(match('a=~"[[:alpha:]]"', { a: 'x' })).toBe(true)
-    // Taken by Go, and not translated.
+    // Go accepts this expression, but it is not translated.
     expect(match('a=~"x(?i)*"', { a: 'x' })).toBe(false)
   })
 
-  it('give back any value that is quoted as Go quotes it', () => {
+  it('any value quoted in Go syntax is parsed back unchanged', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'ab"\\\n,{}=!~ ä🔥'), maxLength: 30 }), (value) => {
         const quoted = value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')
@@ -74,12 +74,12 @@ describe('matchers', () => {
     )
   })
 
-  it('of any text are read or refused', () => {
+  it('parsing arbitrary text as matchers never throws', () => {
     fc.assert(fc.property(fc.string({ maxLength: 60 }), (text) => void parseMatchers(text)))
   })
 })
 
-describe('durations of Prometheus', () => {
+describe('Prometheus durations', () => {
   it.each([
     ['30s', 30_000],
     ['1h30m', 5_400_000],
@@ -89,13 +89,14 @@ describe('durations of Prometheus', () => {
     ['5m1ms', 300_001],
     ['0', 0],
     ['0s', 0],
-  ])('%s', (text, ms) => expect(parseDuration(text)).toBe(ms))
+  ])('the duration %s is parsed', (text, ms) => expect(parseDuration(text)).toBe(ms))
 
-  it.each(['', '5', '1.5h', '1m1h', '-5s', '5 m', 'soon', '5M', '300y'])('%s is none', (text) =>
-    expect(parseDuration(text)).toBeUndefined(),
+  it.each(['', '5', '1.5h', '1m1h', '-5s', '5 m', 'soon', '5M', '300y'])(
+    'the invalid duration %s is rejected',
+    (text) => expect(parseDuration(text)).toBeUndefined(),
   )
 
-  it('are shown in days and less', () => {
+  it('durations are formatted with days as the largest unit', () => {
     expect([0, 90_000, 14_700_000, 694_800_000].map(formatDuration)).toEqual(['0s', '1m30s', '4h5m', '8d1h'])
   })
 })

@@ -3,11 +3,11 @@ import { goRegExp } from './go/regexp.ts'
 import type { Labels, Matcher, Operator, RawMatcher } from './matcher-types.ts'
 import { readUtf8Matchers } from './matcher-utf8.ts'
 
-/** `since`: the Alertmanager that first took what is written there, where 0.25 does not. */
+/** A parsed matcher. `since` is the first Alertmanager version that accepts it, if 0.25 does not. */
 export type ParsedMatcher = Result<{ matcher: Matcher; since?: string }>
 export type ParsedMatchers = Result<{ matchers: readonly Matcher[]; since?: string }>
 
-/** Go's `\s` knows these blanks only. */
+/** Go's `\s` matches only these whitespace characters. */
 const MATCHER = /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*([\s\S]*?)[\t\n\f\r ]*$/
 
 export function matcher(name: string, operator: Operator, value: string): ParsedMatcher {
@@ -30,14 +30,14 @@ export function matcher(name: string, operator: Operator, value: string): Parsed
   }
 }
 
-/** All must match; a label that is missing counts as an empty one (`labels.Matchers.Matches`). */
+/** Reports whether all matchers match. A missing label counts as empty (`labels.Matchers.Matches`). */
 export function allMatch(matchers: readonly Matcher[], labels: Labels): boolean {
   return matchers.every(({ name, test }) => test?.(Object.hasOwn(labels, name) ? (labels[name] ?? '') : '') ?? false)
 }
 
 /**
- * One entry of `matchers`: `a="b"`, or several with commas and perhaps braces. Read as `labels.ParseMatchers` of 0.25 does;
- * where that refuses it, by the grammar that 0.27 brought beside it (matcher/compat/parse.go).
+ * Parses one entry of `matchers`, which is either `a="b"` or a comma-separated list with optional braces. It tries the
+ * grammar of `labels.ParseMatchers` in 0.25 first and falls back to the one added in 0.27 (matcher/compat/parse.go).
  */
 export function parseMatchers(text: string): ParsedMatchers {
   const classic = readClassic(text)
@@ -74,7 +74,7 @@ function readClassic(text: string): Raw {
   return { ok: true, matchers }
 }
 
-/** By the commas outside of quotes. A last comma adds nothing. */
+/** Splits the text at commas outside quotes. A trailing comma is ignored. */
 function partsOf(text: string): string[] {
   const parts = ['']
   let quoted = false
@@ -91,7 +91,7 @@ function partsOf(text: string): string[] {
   return parts.at(-1)?.trim() === '' ? parts.slice(0, -1) : parts
 }
 
-/** A value with or without quotes; a backslash before another character than `"`, `\` and `n` stands for itself. */
+/** Unescapes a quoted or unquoted value. A backslash is literal unless `"`, `\` or `n` follows it. */
 function unquoted(raw: string): string | undefined {
   const quoted = raw.startsWith('"')
   if (quoted && (raw.length < 2 || !raw.endsWith('"'))) return undefined

@@ -8,13 +8,13 @@ import { type Receiver, receiversOf, type Webhook, webhooksOf } from './receiver
 import { type Route, resolve, routesOf } from './routes.ts'
 
 export type CheckOptions = {
-  /** Name of the alert that always fires, so that its silence is noticed. */
+  /** The name of the always-firing alert that feeds the dead man's switch. */
   readonly deadMan: string
-  /** Addresses of the relays, where they are known. */
+  /** The URLs of the relays, if they are known. */
   readonly relays: readonly string[]
 }
 
-/** An alertmanager.yml as the checks see it. */
+/** The parsed form of an alertmanager.yml that the checks work on. */
 export type Model = {
   readonly options: CheckOptions
   readonly root: Entry
@@ -22,13 +22,13 @@ export type Model = {
   readonly receivers: readonly Receiver[]
   readonly webhooks: readonly Webhook[]
   readonly inhibitions: readonly Inhibition[]
-  /** What only a newer Alertmanager takes. */
+  /** The settings that require a newer Alertmanager. */
   readonly needs: readonly Need[]
 }
 
 export type Check = (model: Model) => readonly Finding[]
 
-/** What could not be read is reported in `findings`, and left out of the model. */
+/** Builds the model. Invalid parts of the file are added to `findings` and left out of the model. */
 export function modelOf(source: Source, options: CheckOptions, findings: Finding[]): Model {
   const root = new Entry(source.data)
   const receivers = receiversOf(root)
@@ -39,21 +39,21 @@ export function modelOf(source: Source, options: CheckOptions, findings: Finding
   return { options, root, route, receivers, webhooks: webhooksOf(receivers, root), inhibitions, needs: notes.needs }
 }
 
-/** The alert that always fires, as the usual rule files make it. */
+/** Returns the labels that common rule files give the always-firing alert. */
 export function deadManLabels({ deadMan }: CheckOptions): Labels {
   return { alertname: deadMan, severity: 'none' }
 }
 
-/** Any critical alert: of no name that a route could know. */
+/** A sample critical alert with a name that no route matches specifically. */
 export const CRITICAL: Labels = { alertname: 'AnyCriticalAlert', severity: 'critical' }
-/** Any other one. */
+/** A sample non-critical alert. */
 export const WARNING: Labels = { alertname: 'AnyOtherAlert', severity: 'warning' }
 
 export function integrationsOf({ receivers }: Model, { receiver }: Route): Receiver['integrations'] {
   return receivers.find(({ name }) => name === receiver)?.integrations ?? []
 }
 
-/** The routes of an alert, apart by whether anybody is notified there. */
+/** Returns all routes that an alert takes, and the subset of them that actually send a notification. */
 export function waysOf(
   model: Model,
   labels: Labels,
@@ -62,7 +62,7 @@ export function waysOf(
   return { all, notifying: all.filter((route) => integrationsOf(model, route).some(({ isDeaf }) => !isDeaf)) }
 }
 
-/** Where the receiver of a route is written: with the route, or with the nearest one above it that names it. */
+/** Returns the entry that sets a route's receiver, either in the route itself or in its nearest ancestor. */
 export function receiverEntry(route: Route, root: Entry): Entry {
   const keys = route.entry.path
   for (let length = keys.length; length >= 1; length -= 1) {

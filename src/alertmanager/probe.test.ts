@@ -35,8 +35,8 @@ function probe(...configs: unknown[]) {
   return probeWebhooks(webhooksOf(receiversOf(root), root), never)
 }
 
-describe('asking the addresses', () => {
-  it('finds a redirect, and does not follow it', async () => {
+describe('probing webhook URLs', () => {
+  it('the probe reports a redirect without following it', async () => {
     const elsewhere = await serve(() => ({ status: 200 }))
     const server = await serve(() => ({ status: 301, location: `${elsewhere.url}/hooks/alertmanager?token=hunter2` }))
     const [found, ...more] = await probe({ url: `${server.url}/hooks/alertmanager?token=hunter2` })
@@ -51,7 +51,7 @@ describe('asking the addresses', () => {
     expect([server.asked, elsewhere.asked]).toEqual([['HEAD /hooks/alertmanager?token=hunter2 '], []])
   })
 
-  // Seen with Go's client: 307 and 308 repeat the POST with its body.
+  // Go's client was observed to repeat the POST with its body after 307 and 308.
   it.each([
     [301, true, 'error', 'empty GET'],
     [302, true, 'error', 'empty GET'],
@@ -60,19 +60,22 @@ describe('asking the addresses', () => {
     [308, true, 'note', 'get there'],
     [308, false, 'error', 'does not follow'],
     [304, true, 'error', 'does not follow'],
-  ])('says what becomes of the alerts by %i, followed: %s', async (status, follow_redirects, severity, why) => {
-    const server = await serve(() => ({ status, location: '/elsewhere' }))
-    const found = await probe({ url: `${server.url}/x`, http_config: { follow_redirects } })
-    expect(found).toMatchObject([{ code: 'url-redirects', severity, why: expect.stringContaining(why) }])
-  })
+  ])(
+    'the probe explains the effect of status %i on alerts (follow_redirects: %s)',
+    async (status, follow_redirects, severity, why) => {
+      const server = await serve(() => ({ status, location: '/elsewhere' }))
+      const found = await probe({ url: `${server.url}/x`, http_config: { follow_redirects } })
+      expect(found).toMatchObject([{ code: 'url-redirects', severity, why: expect.stringContaining(why) }])
+    },
+  )
 
-  it('asks with an empty POST where HEAD is not known', async () => {
+  it('the probe sends an empty POST if the server does not support HEAD', async () => {
     const server = await serve((method) => ({ status: method === 'HEAD' ? 405 : 307, location: 'not a url%' }))
     expect(await probe({ url: `${server.url}/x` })).toMatchObject([{ code: 'url-redirects' }])
     expect(server.asked).toEqual(['HEAD /x ', 'POST /x '])
   })
 
-  it('says nothing of any other answer, and that there was none', async () => {
+  it('the probe ignores other statuses but reports an unreachable server', async () => {
     const [healthy, refuses] = [await serve(() => ({ status: 200 })), await serve(() => ({ status: 401 }))]
     const nobody = `http://127.0.0.1:${await closedPort()}/hunter2`
     const found = await probe(

@@ -4,12 +4,12 @@ import { type Finding, finding } from './finding.ts'
 import { addressEntry, type Webhook } from './receivers.ts'
 
 const ASK_MS = 5_000
-/** A server that knows no HEAD is asked as Alertmanager does, with nothing in it. */
+/** These statuses mean that the server does not support HEAD. The probe then sends an empty POST. */
 const NO_HEAD = new Set([405, 501])
 
 /**
- * Asks each address of a webhook once, with HEAD, and reports redirects and what is not reached from here. Certificates
- * are not looked at, and no credentials are shown.
+ * Sends a HEAD request to each webhook URL and reports redirects and URLs that are unreachable from this machine. It
+ * does not verify certificates or present credentials.
  */
 export async function probeWebhooks(webhooks: readonly Webhook[], signal: AbortSignal): Promise<readonly Finding[]> {
   const found = await Promise.all(
@@ -56,8 +56,8 @@ function follows({ httpConfig }: Webhook): boolean {
 }
 
 /**
- * What becomes of a notification: Go's client repeats the POST with all that is in it after 307 and 308, and asks with an
- * empty GET after 301, 302 and 303 (net/http/client.go, `redirectBehavior`). Others it does not follow.
+ * Describes the effect of a redirect on a notification. Go's client repeats the full POST after 307 and 308, sends an
+ * empty GET after 301, 302 and 303, and follows no other status (`redirectBehavior` in net/http/client.go).
  */
 function redirected(status: number, followed: boolean): Pick<Finding, 'severity' | 'why'> {
   if (followed && (status === 307 || status === 308)) {

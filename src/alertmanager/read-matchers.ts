@@ -4,17 +4,17 @@ import type { Notes } from './grammar/notes.ts'
 import { matcher, parseMatchers } from './matcher.ts'
 import type { Matcher, Operator } from './matcher-types.ts'
 
-/** Stands for one that cannot be read: it never matches, so that its route does not seem to take everything. */
+/** Replaces an invalid matcher. It never matches, so that its route is not mistaken for a catch-all. */
 const NEVER: Matcher = { name: '', operator: '=', value: '' }
 
-/** A list of matchers; one that is none is reported. */
+/** Parses a list of matchers and reports the invalid ones. */
 export function matchersOf(list: Entry, notes: Notes): Matcher[] {
   if (list.given && list.value !== null && !Array.isArray(list.value)) {
     invalid(list, 'a list is expected', notes)
     return [NEVER]
   }
   return list.items().flatMap((entry) => {
-    // Nothing is an empty text, which holds no matcher.
+    // Alertmanager reads null as an empty string, which contains no matchers.
     const text = entry.value === null ? '' : entry.text()
     const parsed = text === undefined ? { ok: false as const, sentence: 'this is not text' } : parseMatchers(text)
     if (!parsed.ok) {
@@ -27,7 +27,7 @@ export function matchersOf(list: Entry, notes: Notes): Matcher[] {
   })
 }
 
-/** `match` and `match_re`, the older forms: a map of label and value. */
+/** Parses the legacy `match` and `match_re` settings, which map label names to values. */
 export function pairs(entry: Entry, operator: Operator, notes: Notes): Matcher[] {
   return entry.fields().map(([name, value]) => {
     const isMissing = operator === '=~' && value.value === null

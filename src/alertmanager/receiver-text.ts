@@ -4,8 +4,8 @@ const PLACEHOLDERS = ['http://relay-a.lan:8000', 'http://relay-b.lan:8000'] as c
 const NAME = 'proxmox-watchdog'
 
 /**
- * What to paste into an alertmanager.yml, as YAML: the receiver with one entry for each of two relays, and the route of
- * the alert that always fires. Tokens are named by file and never written here.
+ * Returns a YAML snippet for alertmanager.yml: a receiver with one entry for each of two relays, and a route for the
+ * always-firing alert. The snippet refers to token files and never contains a token.
  */
 export function receiverText(
   relays: { readonly a?: string | undefined; readonly b?: string | undefined },
@@ -51,7 +51,7 @@ function webhook(url: string, letter: string): string {
 `
 }
 
-/** For YAML, in single quotes. */
+/** Formats the text as a single-quoted YAML string. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", "''").replaceAll(/[\r\n]+/g, ' ')}'`
 }

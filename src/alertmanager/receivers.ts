@@ -2,15 +2,15 @@ import { deafAddress } from './address.ts'
 import { Entry } from './entry.ts'
 
 export type Integration = {
-  /** `webhook`, `email`, `slack`, ... */
+  /** The type of integration, such as `webhook`, `email` or `slack`. */
   readonly kind: string
   readonly entry: Entry
-  /** A webhook whose address takes no notifications: nobody is notified there. */
+  /** Whether this is a webhook whose URL is known to reject Alertmanager notifications. */
   readonly isDeaf: boolean
 }
 
 export type Receiver = {
-  /** Empty where it has none. */
+  /** The name of the receiver, or an empty string if it has none. */
   readonly name: string
   readonly entry: Entry
   readonly integrations: readonly Integration[]
@@ -19,13 +19,13 @@ export type Receiver = {
 export type Webhook = {
   readonly receiver: Receiver
   readonly entry: Entry
-  /** Where the address can be read: it may also be in a file. */
+  /** The webhook URL. It is undefined if the URL is kept in a file. */
   readonly url?: string
-  /** Of its own `http_config` or, where it has none, of the global one. */
+  /** The webhook's own `http_config`, or the global one if it has none. */
   readonly httpConfig: Entry
 }
 
-/** The receivers of a file, with every integration: each list that is called `..._configs`. */
+/** Returns the receivers of a file. Every item of a list named `..._configs` counts as an integration. */
 export function receiversOf(root: Entry): readonly Receiver[] {
   return root
     .get('receivers')
@@ -57,7 +57,7 @@ export function webhooksOf(receivers: readonly Receiver[], root: Entry): readonl
   )
 }
 
-/** Where its address is written, else the integration itself. */
+/** Returns the webhook's `url` entry, or the webhook's own entry if it has no `url`. */
 export function addressEntry({ entry }: Webhook): Entry {
   const url = entry.get('url')
   return url.given ? url : new Entry(entry.value, entry.path)

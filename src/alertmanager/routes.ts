@@ -7,13 +7,13 @@ import { matchersOf, pairs } from './read-matchers.ts'
 
 export type Route = {
   readonly entry: Entry
-  /** What is in force, be it its own or inherited. Empty where there is none at all. */
+  /** The effective receiver, which may be inherited. It is empty if no receiver is set. */
   readonly receiver: string
   readonly matchers: readonly Matcher[]
   readonly goOn: boolean
   readonly groupIntervalMs: number
   readonly repeatIntervalMs: number
-  /** Names of time intervals; these alone are not inherited. */
+  /** The names of time intervals. Unlike the other settings, they are not inherited. */
   readonly mutedIn: readonly string[]
   readonly activeIn: readonly string[]
   readonly routes: readonly Route[]
@@ -21,10 +21,10 @@ export type Route = {
 
 type Inherited = Pick<Route, 'receiver' | 'groupIntervalMs' | 'repeatIntervalMs'>
 
-/** `dispatch.DefaultRouteOpts` of Alertmanager. */
+/** The defaults of Alertmanager's `dispatch.DefaultRouteOpts`. */
 const DEFAULTS: Inherited = { receiver: '', groupIntervalMs: 300_000, repeatIntervalMs: 14_400_000 }
 
-/** The tree of routes as `dispatch.NewRoute` builds it. What cannot be read is reported and left out. */
+/** Builds the routing tree like `dispatch.NewRoute`. Invalid parts are reported and left out. */
 export function routesOf(entry: Entry, notes: Notes, above: Inherited = DEFAULTS): Route {
   const groupIntervalMs = interval(entry.get('group_interval'), above.groupIntervalMs)
   const repeatIntervalMs = interval(entry.get('repeat_interval'), above.repeatIntervalMs)
@@ -47,7 +47,10 @@ export function routesOf(entry: Entry, notes: Notes, above: Inherited = DEFAULTS
   }
 }
 
-/** The routes that get an alert, as `dispatch.Route.Match` finds them. None only where the root has matchers. */
+/**
+ * Returns the routes that match an alert, like `dispatch.Route.Match`. The result is empty only if the root has
+ * matchers.
+ */
 export function resolve(route: Route, labels: Labels): readonly Route[] {
   if (!allMatch(route.matchers, labels)) return []
   const found: Route[] = []
@@ -64,14 +67,14 @@ export function everyRoute(route: Route): readonly Route[] {
 }
 
 /**
- * How often what goes on firing is sent again: notifications leave only when a group is looked at, every `group_interval`,
- * and then only if the last one is longer ago than `repeat_interval`, which that exactly one interval ago never is.
+ * Returns how often the notification for a firing alert is repeated. Alertmanager evaluates a group once per
+ * `group_interval` and notifies only if the last notification is strictly older than `repeat_interval`.
  */
 export function periodMs({ groupIntervalMs, repeatIntervalMs }: Route): number {
   return (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
 }
 
-/** Where it is none, reading the grammar has reported that. */
+/** Parses an interval and falls back to the inherited one. The grammar check reports invalid durations. */
 function interval(entry: Entry, inheritedMs: number): number {
   const ms = parseDuration(entry.text() ?? '') ?? 0
   return ms > 0 ? ms : inheritedMs

@@ -12,14 +12,14 @@ type Found = Map<string, Entry>
 const MALFORMED = failure('malformed-answer', 'etcd’s answer lacks what was asked for.')
 
 /**
- * The shared store on etcd's v3 API, as etcd 3.4.23 answers it in JSON: bytes are base64, 64-bit numbers are strings, and
- * what is zero, false or empty is left out. Nothing outside the prefix is touched, and nothing is compacted.
+ * Implements the shared store on etcd's v3 JSON API, as of etcd 3.4.23: bytes are base64, 64-bit numbers are strings,
+ * and zero values are omitted. It never touches keys outside the prefix and never compacts.
  */
 export class EtcdStore implements SharedStore {
   readonly #gateway: Gateway
   readonly #prefix: string
   readonly #leaseSeconds: number
-  /** What was last read of each set of folders, so that only changed values are fetched. */
+  /** The result of the last read of each set of folders, which allows fetching only the changed values. */
   readonly #cache = new Map<string, { readonly revision: number; readonly found: Found }>()
 
   constructor(settings: EtcdSettings) {
@@ -42,14 +42,14 @@ export class EtcdStore implements SharedStore {
 
   async revoke(lease: string): Promise<SharedResult> {
     const answer = await this.#call('lease/revoke', { ID: lease })
-    // A user that may no longer write may not revoke either; the lease then runs out by itself.
+    // A user that lost write access cannot revoke the lease either. The lease then expires by itself.
     return answer.ok || answer.code === 'no-lease' || answer.code === 'forbidden' ? { ok: true } : answer
   }
 
   async read(folders: readonly string[]): Promise<SharedResult<{ entries: Entries }>> {
     const name = folders.join()
     const known = this.#cache.get(name)
-    // "0" follows "/".
+    // The range ends at "0", the character after "/" in ASCII.
     const ranges = folders.map((folder) => ({
       key: this.#key(folder),
       range_end: this.#key(`${folder.slice(0, -1)}0`),
@@ -66,7 +66,7 @@ export class EtcdStore implements SharedStore {
     for (const [key, { revision }] of this.#found(responses.slice(0, ranges.length))) {
       const entry = changed.get(key) ?? known?.found.get(key)
       if (entry?.revision !== revision) {
-        // Revisions have gone back: etcd was restored.
+        // The revisions went backwards, which means that etcd was restored from a backup.
         this.#cache.clear()
         return known === undefined ? MALFORMED : this.read(folders)
       }
@@ -102,7 +102,7 @@ export class EtcdStore implements SharedStore {
 
   async #call(path: string, body: object) {
     const answer = await this.#gateway.call(path, body)
-    // It may come back from a backup, and use the same revisions for other values.
+    // etcd may come back from a backup and reuse the same revisions for different values.
     if (!answer.ok) this.#cache.clear()
     return answer
   }

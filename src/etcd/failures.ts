@@ -15,7 +15,7 @@ export type EtcdCode =
   | 'refused'
   | 'malformed-answer'
 
-/** The messages are those of api/v3rpc/rpctypes/error.go in etcd-io/etcd; the gateway passes them on. */
+/** The patterns match the messages in api/v3rpc/rpctypes/error.go of etcd-io/etcd, which the gateway passes on. */
 const REFUSALS: readonly (readonly [RegExp, EtcdCode, string])[] = [
   [
     /database space exceeded/,

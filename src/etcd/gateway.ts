@@ -9,7 +9,7 @@ import { connectionFailure, type EtcdCode, refusalOf } from './failures.ts'
 
 export type GatewaySettings = {
   readonly endpoints: readonly string[]
-  /** For one call to one endpoint. */
+  /** The timeout for one request to one endpoint. */
   readonly timeoutMs: number
   readonly tls?: { readonly caFile?: string; readonly certificateFile?: string; readonly keyFile?: string }
   readonly login?: { readonly username: string; readonly password: Revealable }
@@ -18,10 +18,10 @@ export type GatewaySettings = {
 export type Answer = Result<{ body: Readonly<Record<string, unknown>> }, CodedFailure<EtcdCode>>
 
 export const MAX_ANSWER_BYTES = 64 * 1024 * 1024
-/** Every member would say the same. */
+/** These errors are not retried on another endpoint, because every member would return the same one. */
 const FINAL: readonly EtcdCode[] = ['full', 'forbidden', 'login-refused', 'too-large', 'no-lease']
 
-/** etcd's JSON gateway. Stays with the endpoint that answered last, on connections that are kept open. */
+/** A client for etcd's JSON gateway. It prefers the endpoint that responded last and keeps connections alive. */
 export class Gateway {
   readonly #settings: GatewaySettings
   readonly #agents = new Map<string, Agent>()
@@ -33,7 +33,7 @@ export class Gateway {
     this.#settings = settings
   }
 
-  /** Tries each endpoint once, so a call must be safe to repeat. Never rejects. */
+  /** Tries each endpoint once, so the request must be idempotent. It never rejects. */
   async call(path: string, body: object): Promise<Answer> {
     const { endpoints } = this.#settings
     const first = this.#preferred
@@ -85,7 +85,7 @@ export class Gateway {
       post(new URL(`/v3/${path}`, endpoint), made.agent, JSON.stringify(body), this.#settings.timeoutMs, token)
     const first = await send()
     const answer = !first.ok && first.code === 'stale-connection' && !this.#isClosed ? await send() : first
-    // The files are read again for the next call, so that a renewed certificate needs no restart.
+    // Dropping the agent makes the next request reread the TLS files, so that a renewed certificate needs no restart.
     if (
       !answer.ok &&
       (answer.code === 'tls' || answer.code === 'unreachable') &&
@@ -118,7 +118,7 @@ async function secureAgent({ caFile, certificateFile, keyFile }: GatewaySettings
   const [ca, cert, key] = [caFile, certificateFile, keyFile].map((file) =>
     file === undefined ? undefined : readFileSync(file),
   )
-  // etcd would only say "bad certificate".
+  // The expiry is checked here because etcd would only report "bad certificate".
   const end = cert && new X509Certificate(cert).validToDate
   if (end !== undefined && end.getTime() < Date.now())
     throw new Error(`${certificateFile} expired on ${end.toISOString().slice(0, 10)}`)
@@ -134,7 +134,7 @@ async function post(
 ): Promise<Answer> {
   const headers = {
     'content-type': 'application/json',
-    // A member that is cut off from the others then says so at once, instead of waiting for them.
+    // With this header, a member that is cut off from the others fails immediately instead of waiting for them.
     'grpc-metadata-hasleader': 'true',
     ...(token === undefined ? {} : { authorization: token.replace(/[^\x21-\x7e]/g, '') }),
   }
@@ -146,7 +146,7 @@ async function post(
   return connectionFailure(end.detail, end.stale)
 }
 
-/** A stream, such as that of a lease's renewal, has one message a line, wrapped in `result` or `error`. */
+/** Parses a response. A stream, such as a lease renewal, has one message per line, wrapped in `result` or `error`. */
 function answerOf(status: number, text: string): Answer {
   const message = parseJsonObject(text.split('\n', 1)[0] as string)
   const body = isRecord(message?.result) ? message.result : message

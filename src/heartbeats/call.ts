@@ -4,13 +4,13 @@ import type { HttpAnswer, HttpCall, HttpFailure } from '../http-client/call.ts'
 import type { BeatOutcome } from '../ports/heartbeat.ts'
 import { pinning } from '../tls/pinning.ts'
 
-/** The keys that every heartbeat has for its HTTP call. */
+/** Returns the HTTP settings that all heartbeat types share. */
 export const callKeys = () => ({
   timeout: duration(100, 60_000).prefault('10s').describe('How long one call may take.'),
   tls: pinning().optional(),
 })
 
-/** An address that came out of a secret; undefined where it is no http or https URL. Never say it: it is the secret. */
+/** Parses an http or https URL from a secret, or returns undefined. The URL is secret and must never be printed. */
 export function addressOf(secret: string): URL | undefined {
   const url = URL.parse(secret.trim())
   return url !== null && (url.protocol === 'https:' || url.protocol === 'http:') ? url : undefined
@@ -18,7 +18,7 @@ export function addressOf(secret: string): URL | undefined {
 
 export const NO_ADDRESS = 'the secret holds no address that begins with https:// or http://'
 
-/** The same address with more parts behind its path; each part is escaped. The query stays. */
+/** Returns a copy of the URL with escaped segments appended to its path. The query is kept. */
 export function below(url: URL, ...parts: readonly string[]): URL {
   const longer = new URL(url)
   const path = longer.pathname.replace(/\/+$/, '')
@@ -28,13 +28,13 @@ export function below(url: URL, ...parts: readonly string[]): URL {
 
 export type Call = (call: HttpCall) => Promise<HttpAnswer | HttpFailure>
 
-/** The HTTP client brings TLS with it, so it is imported only for a heartbeat that is configured. */
+/** Imports the HTTP client on demand, so that TLS is loaded only if a heartbeat is configured. */
 export async function loadHttpCall(): Promise<Call> {
   const { httpCall } = await import('../http-client/call.ts')
   return httpCall
 }
 
-/** Why a heartbeat was not taken: stable codes, also metric labels. */
+/** The stable codes for a failed heartbeat. They are also used as metric labels. */
 export const HEARTBEAT_FAILURES = [
   'unreachable',
   'timeout',
@@ -60,14 +60,14 @@ export function missed(code: HeartbeatFailureCode, sentence: string, retryAfterM
   return { ok: false, code, sentence, retryAfterMs }
 }
 
-/** No answer at all. */
+/** Returns the outcome of a request that got no response. */
 export function unanswered({ code, sentence }: HttpFailure): Missed {
   return missed(code, sentence)
 }
 
 /**
- * What a status means where the service's documentation says nothing else. Its words are left out: they may repeat the
- * address, which is a secret. A redirect is a wrong address: it was not followed, and nothing arrived.
+ * Maps an HTTP status to an outcome, for statuses that the service does not document specifically. The response body is
+ * omitted because it may echo the secret URL. A redirect is not followed, so it counts as a wrong URL.
  */
 export function outcomeOf({ status, retryAfterMs }: HttpAnswer): BeatOutcome {
   if (status >= 200 && status < 300) return TAKEN
@@ -82,7 +82,7 @@ export function outcomeOf({ status, retryAfterMs }: HttpAnswer): BeatOutcome {
   return missed('rejected', said)
 }
 
-/** Runs a call; a secret that cannot be read is a failure with its reason, which names no secret. */
+/** Runs `call` and turns an unreadable secret into a failed outcome whose message does not reveal the secret. */
 export async function withSecrets(call: () => Promise<BeatOutcome>): Promise<BeatOutcome> {
   try {
     return await call()

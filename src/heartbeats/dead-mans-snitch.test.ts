@@ -24,7 +24,7 @@ const snitch = (token = 'c2354d53d2') =>
     token: new Disclosed(token),
   })
 
-test('checks in, and with an exit status when something is wrong', async () => {
+test('a snitch check-in carries a non-zero exit status when the watchdog is unhealthy', async () => {
   expect(await (await snitch()).beat(HEALTHY, never)).toEqual({ ok: true })
   const reasons = ['The outbox is stuck.', 'x'.repeat(1_000)]
   expect(await (await snitch()).beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
@@ -36,7 +36,7 @@ test('checks in, and with an exit status when something is wrong', async () => {
   expect(server.requests.map(({ method }) => method)).toEqual(['GET', 'GET'])
 })
 
-test('an unknown token is a sentence; and no token is a way to another address', async () => {
+test('an unknown snitch token is explained, and a token cannot alter the URL', async () => {
   expect(await (await snitch('other')).beat(HEALTHY, never)).toMatchObject({
     code: 'not-found',
     sentence: expect.stringMatching(/no snitch/),
@@ -45,11 +45,11 @@ test('an unknown token is a sentence; and no token is a way to another address',
   expect(server.requests.at(-1)?.path).toBe('/..%2Fx%3Fy%23z')
 })
 
-test('what it wants to wait for is passed on', async () => {
+test('a snitch heartbeat passes on the retry delay that the service requests', async () => {
   server.mode = 'ratelimit'
   expect(await (await snitch()).beat(HEALTHY, never)).toMatchObject({ code: 'rate-limited', retryAfterMs: 30_000 })
 })
 
-test('it is nosnch.in where nothing else is said', () => {
+test('the snitch server defaults to nosnch.in', () => {
   expect(schema.parse({ token: { env: 'T' } }).base).toBe('https://nosnch.in')
 })

@@ -15,7 +15,7 @@ import {
 } from './call.ts'
 import { cutBytes, reportLine } from './report-text.ts'
 
-/** The `dead-mans-snitch` part of a heartbeat in the configuration. */
+/** The configuration of a `dead-mans-snitch` heartbeat. */
 export const schema = z.strictObject({
   token: secret('token').describe(
     'The token of the snitch: the part after the last slash of its check-in URL. Whoever has it can report the watchdog as healthy.',
@@ -35,12 +35,12 @@ export const deadMansSnitchDriver = {
   create: async (name, settings) => new DeadMansSnitch(name, settings, await loadHttpCall()),
 } satisfies HeartbeatDriver<DeadMansSnitchSettings>
 
-/** Longer messages are cut there. */
+/** Dead Man's Snitch truncates longer messages. */
 const MAX_MESSAGE_BYTES = 256
 
 /**
- * A check-in with Dead Man's Snitch: `GET <base>/<token>?m=<message>&s=<exit status>`. An `s` of 0 is a success, any
- * other one an error that it reports at once (plans with error notices).
+ * Checks in with Dead Man's Snitch by `GET <base>/<token>?m=<message>&s=<exit status>`. An exit status of 0 means
+ * success. The service reports any other status immediately, on plans that include error notices.
  */
 class DeadMansSnitch implements HeartbeatSender {
   readonly name: string

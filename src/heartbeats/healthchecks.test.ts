@@ -49,7 +49,7 @@ const bySlug = (slug: string, more: Record<string, unknown> = {}, key = KEY) =>
   })
 
 describe('a check', () => {
-  test('learns that the watchdog is healthy, and the reasons where it is not', async () => {
+  test('Healthchecks receives a success ping when healthy and the reasons when unhealthy', async () => {
     const outside = await byUuid()
     expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
     expect(check).toMatchObject({
@@ -64,19 +64,19 @@ describe('a check', () => {
     })
   })
 
-  test('does not wait for the end of what was started, by whichever process', async () => {
+  test('a ping finishes a Healthchecks run that any process started', async () => {
     const outside = await byUuid()
     expect(await outside.start?.(HEALTHY, never)).toEqual({ ok: true })
     expect(check).toMatchObject({ status: 'new', startedRun: '' })
     await outside.beat(HEALTHY, never)
     expect(check.startedRun).toBeUndefined()
-    // As an older version did it, and was killed.
+    // An older version started this run and was then killed.
     check.startedRun = RUN
     await outside.beat(HEALTHY, never)
     expect(check.startedRun).toBeUndefined()
   })
 
-  test('is found by its slug, and made by its first ping where that is wanted', async () => {
+  test('a check is pinged by its slug and created on the first ping if configured', async () => {
     expect(await (await bySlug('watchdog')).beat(HEALTHY, never)).toEqual({ ok: true })
     expect(check.status).toBe('up')
     expect(await (await bySlug('new-one', { create: true })).beat(HEALTHY, never)).toEqual({ ok: true })
@@ -87,7 +87,7 @@ describe('a check', () => {
     ])
   })
 
-  test('keeps what stands in its URL', async () => {
+  test('the query of a ping URL is preserved', async () => {
     const outside = await healthchecksDriver.create('outside', {
       ...schema.parse({ url: { env: 'UNUSED' } }),
       url: new Disclosed(`${server.url}/${KEY}/made/?create=1\n`),
@@ -102,7 +102,7 @@ describe('the body', () => {
   const long = unhealthy(...Array.from({ length: 3_000 }, (_, index) => `Reason ${index} ünï 💥.`))
   const sentBytes = () => Buffer.byteLength(server.requests.at(-1)?.text ?? '')
 
-  test('is at most 10 kB, and what the server says once it said so; never half a character', async () => {
+  test('the ping body is cut at a character boundary to 10 kB or to the limit that the server announces', async () => {
     const outside = await byUuid()
     await outside.beat(long, never)
     expect(sentBytes()).toBeLessThanOrEqual(10_000)
@@ -122,7 +122,7 @@ describe('the body', () => {
     expect(sentBytes()).toBeLessThanOrEqual(100_000)
   })
 
-  test('has its usual limit where the server says none, or nonsense', async () => {
+  test('the ping body keeps the default limit if the server announces none or an invalid one', async () => {
     await reopen({ bodyLimit: undefined })
     const outside = await byUuid()
     await outside.beat(HEALTHY, never)
@@ -136,35 +136,38 @@ describe('the body', () => {
   })
 })
 
-describe('a refusal is a sentence with a way out', () => {
+describe('rejected pings', () => {
   const unknown = '00000000-d4c7-4bf5-bcc8-b8d8a82ea278'
 
   test.each([
     [false, '404'],
     [true, '200'],
-  ])('where the ping does not count (a server that says OK anyway: %s)', async (saysOkAnyway, status) => {
-    await reopen({ saysOkAnyway })
-    expect(await (await byUuid(unknown)).beat(HEALTHY, never)).toEqual({
-      ok: false,
-      code: 'not-found',
-      sentence: `Healthchecks has no check with this address (${status}): copy its ping URL again`,
-    })
-    expect(await (await bySlug('nobody')).beat(HEALTHY, never)).toEqual({
-      ok: false,
-      code: 'not-found',
-      sentence: `Healthchecks has no check with this ping key and slug (${status}): make one, or set \`create: true\``,
-    })
-    const outside = await byUuid()
-    for (let ping = 0; ping < 5; ping += 1) expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
-    expect(await outside.beat(HEALTHY, never)).toMatchObject({
-      code: 'rate-limited',
-      sentence: expect.stringMatching(/at most 5 pings/),
-    })
-    nowMs += 60_000
-    expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
-  })
+  ])(
+    'a ping that does not count is reported with a remedy (server responds OK anyway: %s)',
+    async (saysOkAnyway, status) => {
+      await reopen({ saysOkAnyway })
+      expect(await (await byUuid(unknown)).beat(HEALTHY, never)).toEqual({
+        ok: false,
+        code: 'not-found',
+        sentence: `Healthchecks has no check with this address (${status}): copy its ping URL again`,
+      })
+      expect(await (await bySlug('nobody')).beat(HEALTHY, never)).toEqual({
+        ok: false,
+        code: 'not-found',
+        sentence: `Healthchecks has no check with this ping key and slug (${status}): make one, or set \`create: true\``,
+      })
+      const outside = await byUuid()
+      for (let ping = 0; ping < 5; ping += 1) expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+      expect(await outside.beat(HEALTHY, never)).toMatchObject({
+        code: 'rate-limited',
+        sentence: expect.stringMatching(/at most 5 pings/),
+      })
+      nowMs += 60_000
+      expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
+    },
+  )
 
-  test('where several have the slug', async () => {
+  test('a slug that several checks share is reported as ambiguous', async () => {
     manners.add(unknown, 'watchdog')
     const outcome = await (await bySlug('watchdog')).beat(HEALTHY, never)
     expect(outcome).toMatchObject({
@@ -174,7 +177,7 @@ describe('a refusal is a sentence with a way out', () => {
     expect(manners.checks.flatMap(({ pings }) => pings)).toEqual([])
   })
 
-  test('where the address is none, or leads elsewhere', async () => {
+  test('an invalid ping URL or one that leads to another service is reported', async () => {
     expect(await (await byUuid('not-a-uuid')).beat(HEALTHY, never)).toMatchObject({
       code: 'rejected',
       sentence: expect.stringMatching(/\(400\)/),
@@ -206,13 +209,13 @@ describe('the configuration', () => {
     [{ pingKey, slug: 'a', base: 'ftp://x' }, 'base'],
     [{ url: 'https://hc-ping.com/inline' }, 'url'],
     [{ url, timeout: '0s' }, 'timeout'],
-  ])('%j is refused', (settings, path) => {
+  ])('the Healthchecks settings %j are rejected', (settings, path) => {
     const result = schema.safeParse(settings)
     expect(result.error?.issues[0]?.path.join('.')).toBe(path)
     expect(JSON.stringify(result.error)).not.toContain('inline')
   })
 
-  test('has the hosted service for its default', () => {
+  test('the Healthchecks server defaults to the hosted service', () => {
     expect(schema.parse({ pingKey, slug: 'a' })).toMatchObject({ base: 'https://hc-ping.com', timeout: 10_000 })
   })
 })

@@ -18,7 +18,7 @@ import {
 } from './call.ts'
 import { cutBytes, reportText } from './report-text.ts'
 
-/** The `healthchecks` part of a heartbeat in the configuration. */
+/** The configuration of a `healthchecks` heartbeat. */
 export const schema = z
   .strictObject({
     url: secret('token')
@@ -53,23 +53,24 @@ export const schema = z
 
 type HealthchecksSettings = SettingsOf<typeof schema>
 
-/** Healthchecks, hosted or a server of your own. */
+/** The heartbeat driver for hosted and self-hosted Healthchecks. */
 export const healthchecksDriver = {
   type: 'healthchecks',
   schema,
   create: async (name, settings) => new Healthchecks(name, settings, await loadHttpCall()),
 } satisfies HeartbeatDriver<HealthchecksSettings>
 
-/** What a server stores of a body if it does not say otherwise (`PING_BODY_LIMIT`); hc-ping.com takes 100 kB. */
+/** The number of body bytes that a server stores by default (`PING_BODY_LIMIT`). hc-ping.com accepts 100 kB. */
 const USUAL_BODY_LIMIT = 10_000
 const MAX_BODY_LIMIT = 100_000
 const MAX_ANSWER = 200
 
 /**
- * Healthchecks' pinging API (https://healthchecks.io/docs/http_api/): success is the bare address, `/start` and `/fail`
- * stand behind it. What was started goes down after its grace time unless it is ended, whatever else is pinged. So no call
- * has a run id (`rid`): any end ends what any watchdog process has started, also one that was killed before it could
- * (`Check.ping` and `Check.get_status` in hc/api/models.py of healthchecks 4.3).
+ * Sends heartbeats through the Healthchecks pinging API (https://healthchecks.io/docs/http_api/). The bare URL signals
+ * success, and `/start` and `/fail` are appended for the other signals. A started run that is not finished marks the
+ * check as down after the grace time, regardless of other pings. Requests therefore carry no run ID (`rid`), so that
+ * any ping finishes a run, even one started by a process that was killed (`Check.ping` and `Check.get_status` in
+ * hc/api/models.py, healthchecks 4.3).
  */
 export class Healthchecks implements HeartbeatSender {
   readonly name: string
@@ -127,7 +128,7 @@ export class Healthchecks implements HeartbeatSender {
 
   #outcome(answer: HttpAnswer): BeatOutcome {
     const { status, text, retryAfterMs } = answer
-    // Older servers say these with 200: `OK (not found)`, `OK (rate limited)`. The ping did not count then.
+    // Older servers respond with 200 and `OK (not found)` or `OK (rate limited)`, although the ping did not count.
     const words = status === 200 ? text.slice(0, 100) : ''
     if (status === 404 || /\(not found\)/i.test(words)) return missed('not-found', this.#unknown(status))
     if (status === 429 || /\(rate limited\)/i.test(words)) {
@@ -142,7 +143,7 @@ export class Healthchecks implements HeartbeatSender {
     if (status === 400) {
       return missed('rejected', 'Healthchecks does not recognise the address as a check (400): copy its ping URL again')
     }
-    // A login page or a proxy's greeting is no ping: the answers are a word or two of plain text.
+    // Healthchecks responds with a word or two of plain text. Anything else is probably a login page or a proxy.
     if (status >= 200 && status < 300 && (text.length > MAX_ANSWER || text.includes('<'))) {
       return missed('malformed-answer', `it answered ${status}, but not as Healthchecks does: is this its ping URL?`)
     }

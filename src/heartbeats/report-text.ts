@@ -1,23 +1,23 @@
 import type { HeartbeatReport } from '../ports/heartbeat.ts'
 
-/** The report as a few lines: `pve-watch: healthy`, or what is wrong, a line each. */
+/** Formats the report as `pve-watch: healthy`, or with one line for each problem. */
 export function reportText({ well, reasons, sender }: HeartbeatReport): string {
   if (well) return `${oneLine(sender)}: healthy`
   return [`${oneLine(sender)}: not healthy`, ...reasons.map((reason) => `- ${oneLine(reason)}`)].join('\n')
 }
 
-/** The report as one line, for a query. */
+/** Formats the report as a single line for use in a query string. */
 export function reportLine({ well, reasons, sender }: HeartbeatReport): string {
   return oneLine(well ? `${sender}: healthy` : `${sender}: ${reasons.join(' ') || 'not healthy'}`)
 }
 
-/** At most `max` bytes of UTF-8, never half a character, with an ellipsis where something was cut. */
+/** Truncates the text to `max` bytes of UTF-8 at a character boundary, and ends truncated text with an ellipsis. */
 export function cutBytes(text: string, max: number): string {
   const whole = text.toWellFormed()
   if (Buffer.byteLength(whole) <= max) return whole
   const ellipsis = '…'
   const left = Math.max(0, max - Buffer.byteLength(ellipsis))
-  // A character that was cut through decodes to U+FFFD at the end.
+  // A partial character at the end decodes to U+FFFD.
   const cut = Buffer.from(whole)
     .subarray(0, left)
     .toString('utf8')

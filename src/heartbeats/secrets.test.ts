@@ -15,7 +15,7 @@ import { watchdogDriver } from './watchdog.ts'
 const SECRET = 'hunter2-hunter2'
 const REPORT: HeartbeatReport = { well: true, reasons: [], sender: 'pve-watch' }
 
-// A service that repeats all that it received: it must not come back in a sentence.
+// This server echoes everything that it receives, and none of that may appear in an error message.
 let server: ChannelServer
 let status = 200
 beforeAll(async () => {
@@ -53,20 +53,23 @@ describe.each(FORMS)('%o', (driver, form) => {
   const disclosed = (text: string) => new Disclosed(text)
 
   test.each([300, 400, 401, 403, 404, 409, 410, 418, 429, 500, 503])(
-    'says no secret when %i is answered',
+    'a heartbeat reveals no secret after status %i',
     async (code) => {
       status = code
       expectNoSecret(await outcomeOf(driver, form(server.url, disclosed)))
     },
   )
 
-  test.each<ChannelMode>(['reset', 'hang', 'error', 'not-found'])('says no secret when it meets %s', async (mode) => {
-    server.mode = mode
-    expectNoSecret(await outcomeOf(driver, form(server.url, disclosed)))
-    server.mode = 'up'
-  })
+  test.each<ChannelMode>(['reset', 'hang', 'error', 'not-found'])(
+    'a heartbeat reveals no secret after the fault %s',
+    async (mode) => {
+      server.mode = mode
+      expectNoSecret(await outcomeOf(driver, form(server.url, disclosed)))
+      server.mode = 'up'
+    },
+  )
 
-  test('says no secret when nobody listens', async () => {
+  test('a heartbeat reveals no secret when the connection is refused', async () => {
     const closed = createServer()
     await new Promise<void>((resolve) => closed.listen(0, '127.0.0.1', resolve))
     const { port } = closed.address() as AddressInfo
@@ -74,7 +77,7 @@ describe.each(FORMS)('%o', (driver, form) => {
     expectNoSecret(await outcomeOf(driver, form(`http://127.0.0.1:${port}`, disclosed)))
   })
 
-  test('says no secret when that is no address, or cannot be sent', async () => {
+  test('a heartbeat reveals no secret when the secret is an invalid URL or cannot be sent', async () => {
     for (const text of [
       `hunter2 is no address`,
       `file:///hunter2`,
@@ -90,7 +93,7 @@ describe.each(FORMS)('%o', (driver, form) => {
     }
   })
 
-  test('says which secret is missing', async () => {
+  test('a heartbeat names the secret that is missing', async () => {
     const missing = () => new Secret({ env: 'NO_SUCH_VARIABLE' })
     expect(await outcomeOf(driver, form(server.url, missing))).toEqual({
       ok: false,
@@ -99,7 +102,7 @@ describe.each(FORMS)('%o', (driver, form) => {
     })
   })
 
-  test('ends when it is given up', async () => {
+  test('a heartbeat ends when it is aborted', async () => {
     server.mode = 'hang'
     const giveUp = new AbortController()
     const sender = await driver.create('outside', { timeout: 60_000, ...form(server.url, disclosed) } as never)
@@ -110,7 +113,7 @@ describe.each(FORMS)('%o', (driver, form) => {
   })
 })
 
-test('every setting is described, and none belongs to every heartbeat', () => {
+test('every heartbeat setting has a description and does not collide with the common settings', () => {
   for (const driver of new Set(FORMS.map(([each]) => each))) {
     const { properties } = z.toJSONSchema(driver.schema, { io: 'input', unrepresentable: 'any' })
     for (const [key, value] of Object.entries(properties ?? {})) {

@@ -25,7 +25,7 @@ const kuma = (path = '/api/push/tOkEn?status=up&msg=OK&ping=') =>
     url: new Disclosed(`${server.url}${path}`),
   })
 
-test('is sent up or down, with what people read and how long the last call took', async () => {
+test('Uptime Kuma receives the status, the message and the duration of the previous request', async () => {
   const outside = await kuma()
   expect(await outside.beat(HEALTHY, never)).toEqual({ ok: true })
   const report = { ...HEALTHY, well: false, reasons: ['The outbox is stuck & more.', 'No\ndrill.'] }
@@ -36,14 +36,14 @@ test('is sent up or down, with what people read and how long the last call took'
   ])
 })
 
-test('is not sent more than fits into an address', async () => {
+test('the Uptime Kuma message is truncated to fit in a URL', async () => {
   const reasons = Array.from({ length: 5_000 }, () => 'ünï 💥')
   expect(await (await kuma()).beat({ ...HEALTHY, well: false, reasons }, never)).toEqual({ ok: true })
   expect(Buffer.byteLength(pushes[0]?.msg ?? '')).toBeLessThanOrEqual(1_000)
   expect(pushes[0]?.msg.endsWith('…')).toBe(true)
 })
 
-test.each([404, 500, 200])('a monitor that is paused or unknown is nobody (%i)', async (status) => {
+test.each([404, 500, 200])('a paused or unknown monitor is reported as not found (status %i)', async (status) => {
   manners.unknownStatus = status
   const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): is it paused, or deleted?`
   expect(await (await kuma('/api/push/other')).beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
@@ -51,7 +51,7 @@ test.each([404, 500, 200])('a monitor that is paused or unknown is nobody (%i)',
   expect(await (await kuma()).beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
 })
 
-test('an answer that is not its own is no success', async () => {
+test('a response that is not from Uptime Kuma is a failure', async () => {
   server.mode = 'garbage'
   expect(await (await kuma()).beat(HEALTHY, never)).toMatchObject({ code: 'malformed-answer' })
   server.mode = 'error'
@@ -60,7 +60,7 @@ test('an answer that is not its own is no success', async () => {
   expect(await (await kuma()).beat(HEALTHY, never)).toMatchObject({ code: 'rate-limited' })
 })
 
-test('what it says it did not do is no success', async () => {
+test('an Uptime Kuma response with ok: false is a failure', async () => {
   const refusing = { status: 200, body: '{"ok":false,"msg":"database is locked"}' }
   await server.stop()
   server = await ChannelServer.open({ name: 'kuma', reply: () => refusing, rateLimited: () => refusing })
@@ -71,7 +71,7 @@ test('what it says it did not do is no success', async () => {
   })
 })
 
-test('the URL is a secret', () => {
+test('the Uptime Kuma URL must be given as a secret', () => {
   expect(schema.safeParse({ url: 'https://kuma/api/push/x' }).success).toBe(false)
   expect(schema.safeParse({}).success).toBe(false)
 })

@@ -18,7 +18,7 @@ import {
 } from './call.ts'
 import { cutBytes, reportLine } from './report-text.ts'
 
-/** The `uptime-kuma` part of a heartbeat in the configuration. */
+/** The configuration of an `uptime-kuma` heartbeat. */
 export const schema = z.strictObject({
   url: secret('token').describe(
     'The push URL of a monitor of type Push, as Uptime Kuma shows it (`https://HOST/api/push/TOKEN...`). A secret: whoever has it can report the watchdog as healthy.',
@@ -29,9 +29,9 @@ export const schema = z.strictObject({
 type UptimeKumaSettings = SettingsOf<typeof schema>
 
 /**
- * A Push monitor of Uptime Kuma. It is down once nothing came for its heartbeat interval and one second
- * (`bufferTime` in server/model/monitor.js of 2.5.3), so that a call a period would make an alarm of each one that is
- * late. Its push route has no limit of calls.
+ * The heartbeat driver for an Uptime Kuma Push monitor. The monitor goes down one second after its heartbeat interval
+ * passes without a push (`bufferTime` in server/model/monitor.js, 2.5.3). With only one push per period, every late
+ * push would raise an alarm. The push route is not rate-limited.
  */
 export const uptimeKumaDriver = {
   type: 'uptime-kuma',
@@ -41,13 +41,13 @@ export const uptimeKumaDriver = {
   create: async (name, settings) => new UptimeKuma(name, settings, await loadHttpCall()),
 } satisfies HeartbeatDriver<UptimeKumaSettings>
 
-/** It goes into a query, and on to whoever Kuma notifies. */
+/** The message is sent in the query string, and Kuma includes it in its notifications. */
 const MAX_MESSAGE_BYTES = 1_000
 
 /**
- * A Push monitor of Uptime Kuma (`server/routers/api-router.js`): `status` is up or down, `msg` what people read, `ping`
- * a number of milliseconds that it draws: how long our last call took. It answers `{"ok":true}`; a token that it does
- * not know, or a monitor that is paused, is 404 with `ok: false`.
+ * Sends heartbeats to an Uptime Kuma Push monitor (`server/routers/api-router.js`). `status` is up or down, `msg` is
+ * the text for people, and `ping` is the duration of the previous request in milliseconds, which Kuma plots. Kuma
+ * responds with `{"ok":true}`, or with 404 and `ok: false` if the token is unknown or the monitor is paused.
  */
 class UptimeKuma implements HeartbeatSender {
   readonly name: string
@@ -66,7 +66,7 @@ class UptimeKuma implements HeartbeatSender {
     return withSecrets(async () => {
       const url = addressOf(this.#settings.url.reveal())
       if (url === undefined) return missed('bad-address', NO_ADDRESS)
-      // The URL that Kuma shows has these already, with its own values.
+      // The URL that Kuma displays already contains these parameters, so they are overwritten.
       url.searchParams.set('status', report.well ? 'up' : 'down')
       url.searchParams.set('msg', cutBytes(reportLine(report), MAX_MESSAGE_BYTES))
       url.searchParams.set('ping', this.#lastTookMs === undefined ? '' : String(Math.round(this.#lastTookMs)))
@@ -87,7 +87,7 @@ class UptimeKuma implements HeartbeatSender {
 function outcomeFrom(answer: HttpAnswer): BeatOutcome {
   const { status, text } = answer
   const said = wordOf(text)
-  // Which status goes with it has changed over its versions: 404, 500, 200.
+  // Depending on its version, Kuma sends this error with status 404, 500 or 200.
   if (status === 404 || (said?.ok === false && /not found or not active/i.test(said.msg))) {
     const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): is it paused, or deleted?`
     return missed('not-found', sentence)

@@ -40,18 +40,18 @@ function call(more: Record<string, unknown> = {}, settings: Record<string, unkno
   })
 }
 
-test('is called while the watchdog is healthy, and not at all when it is not', async () => {
+test('the heartbeat URL is requested only while the watchdog is healthy', async () => {
   expect(await (await call()).beat(HEALTHY, never)).toEqual({ ok: true })
   expect(await (await call()).beat(UNHEALTHY, never)).toEqual({ ok: true, skipped: true })
   expect(got).toEqual([{ line: 'GET /beat?key=1', body: '', authorization: undefined }])
 })
 
-test('has another address for when it is not', async () => {
+test('failUrl is requested while the watchdog is unhealthy', async () => {
   expect(await (await call({ failUrl: at('/fail') })).beat(UNHEALTHY, never)).toEqual({ ok: true })
   expect(got.map(({ line }) => line)).toEqual(['GET /fail'])
 })
 
-test('takes a body and a token where the service wants them', async () => {
+test('a URL heartbeat sends a body and a token if configured', async () => {
   const settings = { method: 'POST' }
   const more = { token: new Disclosed('hunter2'), failUrl: at('/fail') }
   await (await call(more, settings)).beat(HEALTHY, never)
@@ -71,7 +71,7 @@ test.each([
   [418, 'rejected', 'it answered 418'],
   [429, 'rate-limited', 'it answered 429: it was called too often'],
   [503, 'server-error', 'it answered 503'],
-])('%i is no success', async (status, code, sentence) => {
+])('a URL heartbeat fails on status %i', async (status, code, sentence) => {
   answer = { status, headers: { location: '/elsewhere', 'retry-after': '7' } }
   const waits = status === 429 || status === 503 ? { retryAfterMs: 7_000 } : {}
   expect(await (await call()).beat(HEALTHY, never)).toEqual({ ok: false, code, sentence, ...waits })

@@ -15,7 +15,7 @@ import {
 } from './call.ts'
 import { cutBytes, reportText } from './report-text.ts'
 
-/** The `url` part of a heartbeat in the configuration. */
+/** The configuration of a `url` heartbeat. */
 export const schema = z.strictObject({
   url: secret('token').describe(
     'Called while the watchdog is healthy, and only then. A secret: whoever has it can report the watchdog as healthy.',
@@ -37,7 +37,7 @@ export const schema = z.strictObject({
 
 type UrlSettings = SettingsOf<typeof schema>
 
-/** Any address. */
+/** The heartbeat driver for an arbitrary URL. */
 export const urlDriver = {
   type: 'url',
   schema,
@@ -46,7 +46,7 @@ export const urlDriver = {
 
 const MAX_BODY_BYTES = 10_000
 
-/** Whatever notices that an address is called no more. Any answer from 200 to 299 is its word that it heard us. */
+/** Sends heartbeats to any service that notices when a URL is no longer requested. Any 2xx status counts as success. */
 class UrlHeartbeat implements HeartbeatSender {
   readonly name: string
   readonly type = 'url'

@@ -44,7 +44,7 @@ function other(tls: Record<string, unknown>, path = '') {
   })
 }
 
-test('is sent the health, the sender and the token', async () => {
+test('the other watchdog receives the health, the sender and the token', async () => {
   const pinned = await other({ fingerprint: fingerprint256 })
   expect(await pinned.beat(HEALTHY, never)).toEqual({ ok: true })
   const reasons = Array.from({ length: 30 }, (_, index) => `${index} ${'ü'.repeat(1_000)}`)
@@ -60,12 +60,12 @@ test('is sent the health, the sender and the token', async () => {
   expect(Math.max(...body.reasons.map((reason) => Buffer.byteLength(reason)))).toBeLessThanOrEqual(500)
 })
 
-test('stands behind a proxy, too', async () => {
+test('the other watchdog can be behind a proxy with a base path', async () => {
   await (await other({ verify: false }, '/watch/')).beat(HEALTHY, never)
   expect(got.map(({ line }) => line)).toEqual(['POST /watch/heartbeats/site.a'])
 })
 
-test('gets nothing, and no token, where its certificate is not the pinned one', async () => {
+test('nothing is sent to a watchdog whose certificate does not match the pin', async () => {
   const fingerprint = fingerprint256.replace(/^../, fingerprint256.startsWith('00') ? '11' : '00')
   expect(await (await other({ fingerprint })).beat(HEALTHY, never)).toMatchObject({ code: 'tls' })
   expect(got).toEqual([])
@@ -75,7 +75,7 @@ test.each([
   [404, 'not-found', /expects no heartbeat named site\.a \(404\)/],
   [401, 'credentials-refused', /401/],
   [503, 'server-error', /503/],
-])('its %i is a sentence', async (answered, code, sentence) => {
+])('status %i from the other watchdog is explained', async (answered, code, sentence) => {
   status = answered
   expect(await (await other({ verify: false })).beat(HEALTHY, never)).toMatchObject({
     ok: false,
@@ -93,7 +93,7 @@ describe('the configuration', () => {
     [{ ...good, url: 'https://watch/?token=x' }, 'url'],
     [{ ...good, expectedAs: 'a/b' }, 'expectedAs'],
     [{ ...good, token: 'x' }, 'token'],
-  ])('%j is refused', (settings, path) => {
+  ])('the watchdog heartbeat settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(good).success).toBe(true)
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })

@@ -18,7 +18,7 @@ import { cutBytes } from './report-text.ts'
 const ADDRESS_EXPECTED =
   'the address of the other watchdog is expected, such as https://watch.example.org:8000, without credentials, query or fragment'
 
-/** The `watchdog` part of a heartbeat in the configuration. */
+/** The configuration of a `watchdog` heartbeat. */
 export const schema = z.strictObject({
   url: z
     .url({ protocol: /^https?$/, error: ADDRESS_EXPECTED })
@@ -36,7 +36,7 @@ export const schema = z.strictObject({
 
 type WatchdogSettings = SettingsOf<typeof schema>
 
-/** Another proxmox-watchdog, elsewhere. */
+/** The heartbeat driver for another proxmox-watchdog instance. */
 export const watchdogDriver = {
   type: 'watchdog',
   schema,
@@ -47,8 +47,8 @@ const MAX_REASONS = 20
 const MAX_REASON_BYTES = 500
 
 /**
- * Another proxmox-watchdog that expects us: `POST /heartbeats/<name>` with `{ status: "well" | "ill", reasons, sender }`
- * and a bearer token.
+ * Sends heartbeats to another proxmox-watchdog by `POST /heartbeats/<name>`, with a bearer token and the body `{
+ * status: "well" | "ill", reasons, sender }`.
  */
 class WatchdogHeartbeat implements HeartbeatSender {
   readonly name: string

@@ -23,7 +23,7 @@ async function listen<S extends Server | TcpServer>(server: S): Promise<number> 
 const serve = (listener: RequestListener) => listen(createServer(listener))
 
 describe('httpCall', () => {
-  it('sends a body and answers status, text and Retry-After', async () => {
+  it('httpCall sends a body and returns the status, text and Retry-After', async () => {
     const port = await serve((incoming, outgoing) => {
       let text = ''
       incoming.on('data', (chunk) => (text += chunk))
@@ -33,13 +33,13 @@ describe('httpCall', () => {
     expect(answer).toMatchObject({ ok: true, status: 429, text: 'POST häh', retryAfterMs: 1_500 })
   })
 
-  it('never follows a redirect', async () => {
+  it('httpCall never follows a redirect', async () => {
     const port = await serve((_, outgoing) => outgoing.writeHead(301, { location: '/elsewhere' }).end())
     const answer = await httpCall({ url: `http://127.0.0.1:${port}/`, body: '{}', timeoutMs: 5_000 })
     expect(answer).toMatchObject({ ok: true, status: 301 })
   })
 
-  it('distinguishes what never arrived from what may have', async () => {
+  it('httpCall distinguishes a request that never arrived from one that may have', async () => {
     const closed = await serve(() => {})
     await new Promise((resolve) => open.pop()?.close(resolve))
     expect(await httpCall({ url: `http://127.0.0.1:${closed}/`, body: '{}', timeoutMs: 5_000 })).toMatchObject({
@@ -58,7 +58,7 @@ describe('httpCall', () => {
     })
   })
 
-  it('refuses an answer that is too large or no HTTP', async () => {
+  it('httpCall rejects a response that is too large or is not HTTP', async () => {
     const large = await serve((_, outgoing) => outgoing.end('x'.repeat(2_000)))
     expect(
       await httpCall({ url: `http://127.0.0.1:${large}/`, timeoutMs: 5_000, maxAnswerBytes: 1_000 }),
@@ -69,7 +69,7 @@ describe('httpCall', () => {
     })
   })
 
-  it('ends when it is aborted', async () => {
+  it('httpCall ends when it is aborted', async () => {
     const port = await serve(() => {})
     const abort = new AbortController()
     const calling = httpCall({ url: `http://127.0.0.1:${port}/`, timeoutMs: 60_000, signal: abort.signal })
@@ -77,7 +77,7 @@ describe('httpCall', () => {
     expect(await calling).toMatchObject({ code: 'aborted' })
   })
 
-  it('never says the address, which may hold a token', async () => {
+  it('httpCall never quotes the URL, which may contain a token', async () => {
     for (const url of [
       'not a url token123',
       'ftp://token123@h/',
@@ -104,7 +104,7 @@ describe('httpCall over TLS', () => {
     return { port: await listen(server as unknown as Server), got }
   }
 
-  it('refuses what nobody vouches for, and sends nothing to it', async () => {
+  it('httpCall sends nothing to a server with an untrusted certificate', async () => {
     const { port, got } = await secure()
     expect(await httpCall({ url: `https://127.0.0.1:${port}/a`, timeoutMs: 5_000 })).toMatchObject({ code: 'tls' })
     const other = { fingerprint: fingerprint.replace(/^../, fingerprint.startsWith('00') ? '11' : '00') }
@@ -115,7 +115,7 @@ describe('httpCall over TLS', () => {
     expect(got).toEqual([])
   })
 
-  it('takes the pinned certificate, and any where nothing is verified', async () => {
+  it('httpCall accepts the pinned certificate, and any certificate if verification is off', async () => {
     const { port, got } = await secure()
     const url = `https://127.0.0.1:${port}/c`
     expect(await httpCall({ url, timeoutMs: 5_000, body: 'x', tls: { fingerprint } })).toMatchObject({ text: 'ok' })
@@ -135,7 +135,7 @@ describe('retryAfterMs', () => {
     ['Thu, 01 Jan 1970 00:00:10 GMT', 9_000],
     ['Wed, 31 Dec 1969 00:00:00 GMT', 0],
     ['99999999', 86_400_000],
-  ])('%s', (header, ms) => {
+  ])('retryAfterMs interprets the header %s', (header, ms) => {
     expect(retryAfterMs(header, 1_000)).toBe(ms)
   })
 })
@@ -147,7 +147,7 @@ describe.each(['http', 'https'])('a request by %s that must not arrive late', (s
     return { url, timeoutMs: 60_000, tls: { verify: false } as const, mayLeave: () => true }
   }
 
-  it('is sent only while it may leave, and only to a trusted server', async () => {
+  it('a guarded request is sent only before its deadline and only to a trusted server', async () => {
     let requests = 0
     const call = await start((_, response) => response.end(String(++requests)))
     expect(await httpCall({ ...call, mayLeave: () => false })).toMatchObject({ code: 'timeout', mayHaveArrived: false })
@@ -157,11 +157,11 @@ describe.each(['http', 'https'])('a request by %s that must not arrive late', (s
     )
   })
 
-  it('is taken back by a reset when it is cancelled', async () => {
+  it('cancelling a guarded request resets the connection', async () => {
     const cancel = new AbortController()
     const reset = Promise.withResolvers<unknown>()
     const call = await start(() => cancel.abort())
-    // A TLS server hides how its connection ended, so a relay looks at the wire.
+    // A TLS server hides how its connection ended, so a TCP relay observes it.
     const relay = createTcpServer((socket) => {
       socket.on('error', reset.resolve).on('end', () => reset.resolve('closed normally'))
       socket.pipe(connect(Number(new URL(call.url).port), '127.0.0.1').on('error', () => {})).pipe(socket)

@@ -11,45 +11,45 @@ export type HttpCall = {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'HEAD'
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array
-  /** From the call to the last byte of the answer. */
+  /** The time allowed until the last byte of the response. */
   readonly timeoutMs: number
   readonly signal?: AbortSignal
-  /** Whom to believe; without it the usual authorities. Only for https. */
+  /** How to verify the certificate of an https server. By default, the usual certificate authorities are trusted. */
   readonly tls?: Pinning
-  /** Of the answer; more is a failure. 256 KiB by default. */
+  /** The maximum size of the response body, 256 KiB by default. A larger response is a failure. */
   readonly maxAnswerBytes?: number
   /**
-   * For a request that must not arrive late. It is asked once the connection stands, and nothing is sent if it says no.
-   * If the call fails, the connection is reset, so that the kernel does not go on retransmitting the request.
+   * A guard for requests that must not arrive late. It is called once the connection is established, and nothing is
+   * sent if it returns false. If the request fails, the connection is reset so that the kernel stops retransmitting it.
    */
   readonly mayLeave?: () => boolean
 }
 
 /**
- * Why there is no answer. `mayHaveArrived`: the request had left when it failed. The sentence never holds the address,
- * a header or the body, since each may be or hold a secret.
+ * A request that got no usable response. `mayHaveArrived` is true if the request had already been sent. The sentence
+ * never contains the URL, a header or the body, because any of them may hold a secret.
  */
 export type HttpFailure = Failure<{
   code: 'unreachable' | 'timeout' | 'tls' | 'malformed-answer' | 'aborted'
   mayHaveArrived: boolean
 }>
 
-/** Any status is an answer, a redirect too: it is never followed, since a followed POST becomes an empty GET. */
+/** A response with any status. Redirects are never followed, because that would turn a POST into an empty GET. */
 export type HttpAnswer = {
   readonly ok: true
   readonly status: number
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
   readonly text: string
-  /** Of the body that it answers; missing where there was none. */
+  /** The size of the request body, if the request had one. */
   readonly sentBytes?: number
-  /** Of the `Retry-After` header, where there is one. */
+  /** The delay from the `Retry-After` header, if the response has one. */
   readonly retryAfterMs?: number
 }
 
 const MAX_ANSWER_BYTES = 256 * 1024
 const NOT_SENT = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH', 'EADDRNOTAVAIL'])
 
-/** Makes one HTTP call on a connection of its own. Never throws for what a network, a server or an address can do. */
+/** Sends one HTTP request over a new connection. It never throws for network errors, server errors or invalid URLs. */
 export async function httpCall(call: HttpCall): Promise<HttpAnswer | HttpFailure> {
   const url = URL.parse(call.url)
   if (url === null) return failed('unreachable', 'its address is not a URL', false)
@@ -89,7 +89,9 @@ function begin(call: HttpCall, url: URL, pin: Pin | undefined, onTcp: (socket: S
   return url.protocol === 'https:' ? tlsRequest(url, options) : plainRequest(url, options)
 }
 
-/** Only a TCP socket can be reset, and an agent does not hand out the one beneath TLS. */
+/**
+ * Creates the connection without an agent, because only a TCP socket can be reset and an agent hides the one under TLS.
+ */
 function ownConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) => void): RequestOptions {
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const defaultPort = url.protocol === 'https:' ? 443 : 80
@@ -122,10 +124,12 @@ function failed(code: HttpFailure['code'], sentence: string, mayHaveArrived: boo
   return { ok: false, code, sentence, mayHaveArrived }
 }
 
-/** Longer than this nobody means; it is taken for this. */
+/** Longer `Retry-After` delays are assumed to be mistakes and are capped at this value. */
 const MAX_MS = 24 * 3_600_000
 
-/** Milliseconds of a `Retry-After` header (RFC 9110: seconds, or a date); undefined where it says nothing usable. */
+/**
+ * Parses a `Retry-After` header (seconds or a date, RFC 9110) into milliseconds. Returns undefined if it is invalid.
+ */
 export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {
   if (header === undefined) return undefined
   const text = header.trim()

@@ -26,7 +26,7 @@ async function keptAlive() {
 
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 
-test('a connection is used again after a success, and only its loss counts as stale', async () => {
+test('a connection is reused after a success, and only a reused connection counts as stale', async () => {
   const { seen, get } = await keptAlive()
   expect(await get('/reset')).toMatchObject({ cause: 'connection', sent: true, stale: false })
   expect(await get('/')).toMatchObject({ text: 'ok' })
@@ -35,12 +35,12 @@ test('a connection is used again after a success, and only its loss counts as st
   expect(seen.connections).toBe(2)
 })
 
-test('a request that is reported as not sent does not leave on a kept-alive connection', async () => {
+test('a request that is reported as not sent is not written to a kept-alive connection', async () => {
   const { seen, get } = await keptAlive()
   await get('/first')
   let asked = false
   const mayLeave = () => (asked = true)
-  // In a callback of the event loop, Node hands out the socket before any promise continues.
+  // In an event loop callback, Node assigns the socket before any promise continues.
   const end = await new Promise((resolve) =>
     setImmediate(() => {
       const cancel = new AbortController()

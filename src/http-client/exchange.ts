@@ -32,7 +32,10 @@ export type Received = {
 
 export type Broken = {
   readonly ok: false
-  /** `invalid`: HTTP cannot carry the request. `late`: `mayLeave` refused. `truncated`: the body broke off. */
+  /**
+   * `invalid` means that the request is not valid HTTP, `late` that `mayLeave` refused, and `truncated` that the body
+   * was cut off.
+   */
   readonly cause: 'invalid' | 'connection' | 'untrusted' | 'late' | 'timeout' | 'aborted' | 'truncated' | 'too-large'
   /** Node's error code, such as `ECONNRESET`, or the pin's sentence for `untrusted`. Otherwise it is empty. */
   readonly detail: string
@@ -44,7 +47,7 @@ export type Broken = {
 
 /**
  * Sends the request that `open` creates and reads the whole response. It never follows a redirect and never rejects.
- * The caller chooses the connection (TLS, agent or Unix socket) and words the failures.
+ * The caller chooses the connection (TLS, agent or Unix socket) and writes the error messages.
  */
 export function exchange(open: () => ClientRequest, options: ExchangeOptions): Promise<Received | Broken> {
   const { signal, timeoutMs, pin, mayLeave, maxBytes, keepBytes = Number.POSITIVE_INFINITY } = options

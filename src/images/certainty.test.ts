@@ -70,7 +70,7 @@ test.each<[string, Files, string]>([
   ],
   ['an operator that adds the tag', { 'o.yaml': 'apiVersion: a.io/v1\nkind: Db\nspec: { image: APP }' }, 'unknown'],
   ['placeholders', { 'p.yaml': ['IMAGE_NAME', 'ko://a/b', 'APP:__TAG__', '<image>'].map(pod).join('---\n') }, ''],
-])('"missing" is said only when certain: %s', async (_, files, states) => {
+])('an image is reported as missing only when that is certain: %s', async (_, files, states) => {
   const { images, unread } = await check(files)
   expect([images.map(({ state }) => state).join(' '), unread]).toEqual([states, []])
 })
@@ -111,7 +111,7 @@ test.each([
   ['1.2-bullseye', '1.4-bookworm', { unclearTag: '1.4-bookworm' }],
   ['1.27', '1.27.3 1.28-rc1 20250108', {}],
   ['20250108', '20250301', { newerTag: '20250301' }],
-])('after %s, the tags %s give %j', (tag, tags, updates) => {
+])('for the tag %s, the registry tags %s give %j', (tag, tags, updates) => {
   expect(updatesOf(tag, tags.split(' '))).toEqual(updates)
 })
 

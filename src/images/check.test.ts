@@ -15,7 +15,7 @@ function check(Dockerfile: string, request: Partial<CheckRequest> = {}) {
 const states = async (...args: Parameters<typeof check>) => (await check(...args)).images.map(({ state }) => state)
 const asks = ({ requests }: StrictRegistry, what: RegExp) => requests.filter((request) => what.test(request)).length
 
-test('an image exists, is missing or is not told of, by one HEAD each and one token for a repository', async () => {
+test('each image is classified with one HEAD request, and one token is fetched per repository', async () => {
   const registry = await StrictRegistry.with('app:1')
   const { images } = await check(registry.dockerfile('app:1', 'app:1', 'app:2', 'private:1', 'test:1'), {
     ignore: ['*/test'],
@@ -30,7 +30,7 @@ test('an image exists, is missing or is not told of, by one HEAD each and one to
   ])
 })
 
-test('a token that expires is renewed', async () => {
+test('an expired registry token is renewed', async () => {
   const registry = await StrictRegistry.with('app:1', 'app:2')
   registry.fault = ({ url }) => void (url?.endsWith('/2') && Object.assign(registry, { epoch: 1 }))
   expect(await states(registry.dockerfile('app:1', 'app:2'))).toEqual(['exists', 'exists'])
@@ -63,7 +63,7 @@ test('a registry that is redirected to is asked for a token of its own, without 
   expect(await states(front.dockerfile('app:1', 'app:2'), { registries })).toEqual(['exists', 'missing'])
 })
 
-test('a rate limit that names no time gets one more try before the registry is left alone', async () => {
+test('a rate limit without Retry-After is retried once before the registry is paused', async () => {
   const registry = await StrictRegistry.with('app:1', 'app:2', 'app:3')
   registry.fault = ({ url }) => (registry.requests.length === 2 || url?.endsWith('/2')) && [429]
   expect(await states(registry.dockerfile('app:1', 'app:2', 'app:3'))).toEqual(['exists', 'unknown', 'unknown'])
@@ -75,13 +75,13 @@ test.each([
   ['a login page', 200, { 'content-type': 'text/html' }],
   ['a broken registry', 503, {}],
   ['an endless redirect', 302, { location: '/again' }],
-])('%s says nothing about an image', async (_, status, headers) => {
+])('an image stays unknown after %s', async (_, status, headers) => {
   const registry = await StrictRegistry.with('app:1')
   registry.fault = () => [status, headers]
   expect(await states(registry.dockerfile('app:1'))).toEqual(['unknown'])
 })
 
-test('a short rate limit is sat out, and after a long one nothing is asked, in the next check either', async () => {
+test('a short rate limit is waited out, and a long one suspends requests into the next check', async () => {
   const registry = await StrictRegistry.with('app:1', 'app:2', 'app:3')
   registry.fault = ({ url }) =>
     (registry.requests.length === 2 && [429, { 'retry-after': '0' }]) ||

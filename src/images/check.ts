@@ -5,11 +5,11 @@ import { Registry, type RegistryAccess } from './registry.ts'
 
 export type CheckRequest = {
   readonly sources: readonly Source[]
-  /** Of several for one registry, the later fields win. */
+  /** The registry settings. If several entries name the same registry, later fields override earlier ones. */
   readonly registries: readonly RegistryAccess[]
-  /** Images and files to leave out; `*` stands for any text. */
+  /** Patterns of images and files to skip, in which `*` matches any text. */
   readonly ignore: readonly string[]
-  /** Also look for newer versions and digests. */
+  /** Whether to also look for newer versions and digests. */
   readonly updates: boolean
   readonly pausedUntilMs?: ImageReport['pausedUntilMs']
 }
@@ -22,12 +22,12 @@ type Used = {
   readonly image: string
   readonly places: string[]
   readonly parsed: ReturnType<typeof parseReference>
-  /** Set only if every use is in doubt. */
+  /** Why the image may never be pulled. It is set only if that applies to every use of the image. */
   doubt?: string
 }
 type Verdict = Omit<CheckedImage, 'image' | 'places'>
 
-/** Finds the references in the files, and asks each registry once for each of them. */
+/** Finds the image references in the files and looks up each one once in its registry. */
 export async function checkImages(request: CheckRequest): Promise<ImageReport> {
   const { used, skipped, unread } = gather(request)
   const images: CheckedImage[] = []
@@ -53,7 +53,7 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
   return { images: images.sort((a, b) => (a.image < b.image ? -1 : 1)), skipped, unread, pausedUntilMs }
 }
 
-/** An image is missing only if it is certain to be pulled. */
+/** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
 function weighed(verdict: Verdict, doubt: string | undefined): Verdict {
   if (verdict.state !== 'missing' || doubt === undefined) return verdict
   return { state: 'unknown', why: `${verdict.why} It may never be pulled, though: ${doubt}.` }

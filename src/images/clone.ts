@@ -3,10 +3,10 @@ import { runChild } from '../process/run-child.ts'
 
 const TIMEOUT_MS = 300_000
 
-/** `login`: `USER:PASSWORD` for HTTPS. */
+/** A Git repository. `login` has the form `USER:PASSWORD` and is used for HTTPS. */
 export type Repository = { readonly url: string; readonly branch?: string; readonly login?: string }
 
-/** Checks out the newest commit into `folder`. The login reaches git by its environment, not by its arguments. */
+/** Checks out the latest commit into `folder`. The login is passed to git in the environment, not as an argument. */
 export async function clone({ url, branch, login }: Repository, folder: string, signal: AbortSignal): Promise<Result> {
   const { end, stderr, timedOut } = await runChild({
     command: 'git',
@@ -17,7 +17,7 @@ export async function clone({ url, branch, login }: Repository, folder: string, 
       GIT_CONFIG_COUNT: login === undefined ? '0' : '2',
       GIT_CONFIG_KEY_0: 'http.extraHeader',
       GIT_CONFIG_VALUE_0: `Authorization: Basic ${Buffer.from(login ?? '').toString('base64')}`,
-      // The header would go along to whichever server a redirect names.
+      // Redirects are disabled because git would send the header to the redirect target too.
       GIT_CONFIG_KEY_1: 'http.followRedirects',
       GIT_CONFIG_VALUE_1: 'false',
     },

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { isRecord, parseJsonObject } from '../core/json.ts'
 import type { RegistryAccess } from './registry.ts'
 
-/** What `docker login` has stored in its `config.json`. Credential helpers are not run. */
+/** Returns the credentials that `docker login` stored in `config.json`. Credential helpers are not run. */
 export function dockerLogins({ DOCKER_CONFIG, HOME = '/' }: NodeJS.ProcessEnv): RegistryAccess[] {
   let auths: unknown
   try {

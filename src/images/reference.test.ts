@@ -12,7 +12,7 @@ test.each([
   ['[::1]:5000/a__b/c--d', '[::1]:5000/a__b/c--d:latest'],
   [`nas:5000/app@${DIGEST}`, `nas:5000/app@${DIGEST}`],
   [`app:V1@${DIGEST}`, `docker.io/library/app:V1@${DIGEST}`],
-])('%s means %s', (text, full) => {
+])('the reference %s expands to %s', (text, full) => {
   const parsed = parseReference(text)
   expect(parsed.ok && fullName(parsed.reference)).toBe(full)
 })
@@ -28,7 +28,7 @@ test.each([
   'app@sha256:abc',
   'https://nas.lan/app',
   'a'.repeat(256),
-])('"%s" is not a reference', (text) => {
+])('"%s" is not a valid image reference', (text) => {
   expect(parseReference(text)).toEqual({ ok: false, sentence: expect.stringContaining('not a valid reference') })
 })
 
@@ -39,11 +39,11 @@ test.each([
   ['4.0.1-ls45', '4.0.1-ls46 4.0.0-ls99', '4.0.1-ls46'],
   ['2025.12.4', '2026.1.0 2026.2.0b1', '2026.1.0'],
   ['v2.1.0', 'v2.0.9 v2.1.0', undefined],
-])('after %s the newest of %s is %s', (tag, tags, newest) => {
+])('for the tag %s, the newest update among %s is %s', (tag, tags, newest) => {
   expect(isVersion(tag)).toBe(true)
   expect(newerTag(tag, tags.split(' '))).toBe(newest)
 })
 
-test.each(['latest', 'sha-1234567', '123a456', '1.2-g12ab345'])('%s has no newer version', (tag) => {
+test.each(['latest', 'sha-1234567', '123a456', '1.2-g12ab345'])('the tag %s is not treated as a version', (tag) => {
   expect(isVersion(tag)).toBe(false)
 })

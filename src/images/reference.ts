@@ -4,7 +4,7 @@ import type { Result } from '../core/result.ts'
 
 export const DOCKER_HUB = 'docker.io'
 
-/** It has a tag, a digest or both. With both, the digest is what gets pulled. */
+/** A parsed image reference with a tag, a digest or both. If it has both, the digest is pulled. */
 export type Reference = {
   readonly registry: string
   readonly repository: string
@@ -20,7 +20,7 @@ export const DIGEST = /^(?:sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-
 
 export type Written = { readonly name: string; readonly tag?: string; readonly digest?: string }
 
-/** `NAME[:TAG][@DIGEST]`, unchecked. */
+/** Splits `NAME[:TAG][@DIGEST]` into its parts without validating them. */
 export function split(text: string): Written {
   const [named = '', ...digests] = text.split('@')
   const digest = digests.length === 0 ? undefined : digests.join('@')
@@ -32,7 +32,7 @@ export function joined({ name, tag, digest }: Written): string {
   return `${name}${tag ? `:${tag}` : ''}${digest ? `@${digest}` : ''}`
 }
 
-/** Checked here, since some registries answer a malformed reference with 500. */
+/** Parses and validates a reference locally, because some registries respond to a malformed one with 500. */
 export function parseReference(text: string): Result<{ reference: Reference }> {
   const invalid = (why: string) => ({ ok: false, sentence: `It is not a valid reference: ${why}.` }) as const
   const { name, tag, digest } = split(text)
@@ -61,24 +61,24 @@ export function fullName({ registry, repository, tag, digest }: Reference): stri
 const VERSION = /^(?:v|version-v?|release[-.])?\d/i
 const COMMIT = /(?:^|[-._])g?(?=\d*[a-f])[a-f\d]{7,}(?:$|[-._])/
 
-/** Whether newer versions can be told from it: not from `latest` or a commit. */
+/** Reports whether the tag is a version that can be compared with others, unlike `latest` or a commit hash. */
 export function isVersion(tag: string): boolean {
   return VERSION.test(tag) && !COMMIT.test(tag)
 }
 
-/** The digits in these words name a processor, not a version. */
+/** Matches numbers, but skips the digits in the names of CPU architectures. */
 const NUMBER_OR_PROCESSOR =
   /(?<![a-z])(?:arm(?:32|64)?(?:v\d+)?|amd64(?:v\d)?|aarch64|x86(?:[-_]64)?|x64|i[36]86|ppc64|s390|riscv64|mips64)|(\d+)/gi
 const PRERELEASE =
   /(?<![a-z])(?:rc|alpha|beta|dev|pre|preview|nightly|snapshot|test|unstable|canary)(?![a-z])|\d[ab]\d/i
-/** Projects skip a major version or two. A longer jump is more often a tag from an older way of numbering. */
+/** Projects may skip a major version or two. A larger jump usually comes from an older numbering scheme. */
 const MAX_MAJOR_STEP = 3
 
 const shapeOf = (tag: string) => tag.replace(NUMBER_OR_PROCESSOR, (word, digits) => (digits ? '#' : word))
 const numbersOf = (tag: string) =>
   [...tag.matchAll(NUMBER_OR_PROCESSOR)].flatMap(([, each]) => (each ? Number(each) : []))
 const versionOf = (tag: string) => /\d+(?:\.\d+)*/.exec(tag)?.[0].split('.').map(Number) ?? []
-/** Compares as many numbers as both have. */
+/** Compares two versions by the components that both of them have. */
 const compare = (a: readonly number[], b: readonly number[]) =>
   a.map((number, index) => number - (b[index] ?? number)).find((each) => each !== 0) ?? 0
 
@@ -86,13 +86,13 @@ export type Updates = {
   readonly newerTag?: string
   /** The newest tags of the same minor and major version, if `newerTag` is not one of them. */
   readonly closerTags?: readonly string[]
-  /** If there is no `newerTag`: a tag with a higher version that may or may not be an update. */
+  /** A tag with a higher version that may or may not be an update. It is set only if there is no `newerTag`. */
   readonly unclearTag?: string
 }
 
 /**
- * Looks among `tags` for those above `tag` that differ from it in their numbers only. So `1.27-alpine` leads to
- * `1.29-alpine`, and never to `1.29`, `1.29.1-alpine`, a release candidate or another processor.
+ * Finds the tags that are higher than `tag` and differ from it only in their numbers. For example, `1.27-alpine` leads
+ * to `1.29-alpine`, but never to `1.29`, `1.29.1-alpine`, a release candidate or another architecture.
  */
 export function updatesOf(tag: string, tags: readonly string[]): Updates {
   const [shape, ours] = [shapeOf(tag), numbersOf(tag)]
@@ -105,7 +105,7 @@ export function updatesOf(tag: string, tags: readonly string[]): Updates {
   const majorOf = (each?: { numbers: number[] }) => each?.numbers[0] ?? major
   const jump = higher.findIndex((each, index) => majorOf(each) - majorOf(higher[index - 1]) > MAX_MAJOR_STEP)
   const steady = jump < 0 ? higher : higher.slice(0, jump)
-  // Many repositories also have dates as tags: 20250108 does not follow 3.
+  // Many repositories also use dates as tags, and 20250108 is not an update of version 3.
   const isNear = (number: number) => String(number).length <= String(major).length + 1
   // Build numbers and dates grow in steps of any size.
   const isCounter = versionOf(tag).length === 1 || major > 9_999

@@ -7,18 +7,19 @@ import { type HttpAnswer, httpCall } from '../http-client/call.ts'
 import type { Pinning } from '../tls/pinning.ts'
 import { DIGEST, DOCKER_HUB } from './reference.ts'
 
-// The OCI distribution API with the token login of distribution.github.io/distribution/spec/auth; tried with registry 2.8.
+// The settings for a registry that implements the OCI distribution API and token authentication
+// (distribution.github.io/distribution/spec/auth). The client was tested with registry 2.8.
 
 export type RegistryAccess = {
   readonly registry: string
-  /** Where it is reached, if not by HTTPS under its name. */
+  /** The base URL, if it differs from `https://` followed by the registry's name. */
   readonly url?: string
   readonly tls?: Pinning
-  /** `USER:PASSWORD`. */
+  /** The credentials in the form `USER:PASSWORD`. */
   readonly login?: string
 }
 
-/** A registry answers 404 for a manifest of a type that is not accepted. */
+/** A registry responds with 404 if the manifest's type is not in the Accept header. */
 const MANIFEST_TYPES = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
@@ -32,22 +33,22 @@ const MAX_CALLS_PER_QUESTION = 6
 const MAX_FAILURES_IN_A_ROW = 3
 export const MAX_RETRY_WAIT_MS = 10_000
 export const MAX_TAG_PAGES = 200
-/** Some limits last a moment only: public.ecr.aws allows one anonymous pull a second. */
+/** Some rate limits are very short. For example, public.ecr.aws allows one anonymous pull per second. */
 const RETRY_WITHOUT_HINT_MS = 2_000
 const PAUSE_WITHOUT_HINT_MS = 3_600_000
 
 type Answer = HttpAnswer | Failure
 type Question = { readonly method: 'GET' | 'HEAD'; readonly url: URL; readonly repository: string }
 
-/** One registry during one check. Ask one question at a time. A failure means "cannot tell", never "missing". */
+/** A client for one registry during one check. Calls must not overlap. A failure means "unknown", never "missing". */
 export class Registry {
   readonly #access: RegistryAccess
   readonly #authorizations = new Map<string, string>()
   #origin: string
-  /** Why nothing more is asked. */
+  /** The failure that stopped all further requests to this registry. */
   #closed: Failure | undefined
   #failuresInARow = 0
-  /** By the wall clock. */
+  /** The wall-clock time until which a rate limit suspends requests. */
   pausedUntilMs: number
 
   private constructor(access: RegistryAccess, pausedUntilMs: number) {
@@ -57,7 +58,9 @@ export class Registry {
     this.pausedUntilMs = pausedUntilMs
   }
 
-  /** Makes sure that a registry answers there: the 404 of a proxy without a backend says nothing about an image. */
+  /**
+   * Verifies that the server is a registry, so that a 404 from a misconfigured proxy is not read as a missing image.
+   */
   static async open(access: RegistryAccess, pausedUntilMs = 0): Promise<Registry> {
     const registry = new Registry(access, pausedUntilMs)
     const greet = () => registry.#call('GET', registry.#url(''))
@@ -71,7 +74,7 @@ export class Registry {
     return registry
   }
 
-  /** By HEAD, which Docker Hub does not count as a pull. */
+  /** Looks up a manifest with a HEAD request, which Docker Hub does not count as a pull. */
   async manifest(repository: string, version: string): Promise<Result<{ exists: boolean; digest?: string }>> {
     const answer = await this.#ask({ method: 'HEAD', url: this.#url(`${repository}/manifests/${version}`), repository })
     if (!answer.ok) return answer
@@ -82,7 +85,7 @@ export class Registry {
     return { ok: true, exists: true, digest: DIGEST.test(digest) ? digest : undefined }
   }
 
-  /** What a tag points to, for a registry that does not say so in a header. This is a pull. */
+  /** Computes the digest of a tag for registries that do not send it in a header. This counts as a pull. */
   async pullDigest(repository: string, tag: string): Promise<Result<{ digest: string }>> {
     const answer = await this.#ask({ method: 'GET', url: this.#url(`${repository}/manifests/${tag}`), repository })
     if (!answer.ok) return answer
@@ -107,7 +110,7 @@ export class Registry {
     return { ok: true, tags: pages.flat() }
   }
 
-  /** Where people can see the tags. */
+  /** Returns the URL of a page that lists the repository's tags. */
   link(repository: string): string {
     const { registry } = this.#access
     if (registry === DOCKER_HUB)
@@ -117,7 +120,7 @@ export class Registry {
     return this.#url(`${repository}/tags/list`).href
   }
 
-  /** Logs in when asked to, follows redirects, and sits out a short rate limit. */
+  /** Sends a request, logs in if challenged, follows redirects and waits out short rate limits. */
   async #ask({ method, url: first, repository }: Question): Promise<Answer> {
     let url = first
     const renewed = new Set<string>()
@@ -136,7 +139,10 @@ export class Registry {
     }
   }
 
-  /** A name that only redirects to another registry gets an anonymous token there: the login is not for that one. */
+  /**
+   * Responds to an authentication challenge. After a redirect to another registry, it requests an anonymous token so
+   * that the credentials do not leak.
+   */
   async #logIn(refusal: HttpAnswer, { origin }: URL, repository: string): Promise<Result<{ authorization: string }>> {
     const login = origin === this.#origin ? this.#access.login : undefined
     const basic = login === undefined ? undefined : `Basic ${Buffer.from(login).toString('base64')}`

@@ -14,8 +14,8 @@ const textsOf = (...datagrams: (string | Buffer)[]) => {
   return datagrams.flatMap((text) => fragments.take(extended(text), 0))
 }
 
-describe('a datagram of netconsole', () => {
-  it('in the extended form reads as the kernel prints it', () => {
+describe('netconsole datagrams', () => {
+  it('an extended datagram is formatted as the kernel prints it', () => {
     expect(textsOf('2,471,28773688,-;softdog: Initiating system reboot\n')).toEqual([
       '[   28.773688] softdog: Initiating system reboot',
     ])
@@ -27,14 +27,14 @@ describe('a datagram of netconsole', () => {
     ])
   })
 
-  it('does not pass what a program wrote for the words of the kernel', () => {
+  it('a message from a program is not presented as a kernel message', () => {
     const [text = ''] = textsOf('12,471,28773688,-;Kernel panic - not syncing: x')
     expect(text).toBe('[   28.773688] (a program) Kernel panic - not syncing: x')
     expect(netconsoleClues([text])).toEqual([])
     expect(netconsoleClues(textsOf('2,471,28773688,-;Kernel panic - not syncing: x'))).toHaveLength(1)
   })
 
-  it('in the plain form is as many lines as it holds', () => {
+  it('a plain datagram yields each of its lines', () => {
     const lines = (text: string) => {
       const datagram = readDatagram(Buffer.from(text))
       return datagram.kind === 'plain' ? datagram.lines : undefined
@@ -44,7 +44,7 @@ describe('a datagram of netconsole', () => {
     expect(lines('watchdog; 1,2,3')).toEqual(['watchdog; 1,2,3'])
   })
 
-  it('is one line of clean text, whatever it holds', () => {
+  it('any datagram yields single lines without control characters', () => {
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 2_000 }),
@@ -65,11 +65,11 @@ describe('a datagram of netconsole', () => {
   })
 })
 
-describe('a message that came in parts', () => {
+describe('fragmented messages', () => {
   const part = (offset: number, total: number, body: string, sequence = 416) =>
     `6,${sequence},1758426,-,ncfrag=${offset}/${total};${body}`
 
-  it('is put together, in whatever order and however often its parts come', () => {
+  it('fragments are reassembled even if they are reordered or duplicated', () => {
     const body = 'the first chunk, the 2nd chunk, and ünïcode\n SUBSYSTEM=x'
     const bytes = Buffer.from(body)
     const cuts = fc.uniqueArray(fc.integer({ min: 1, max: bytes.length - 1 }), { maxLength: 6 })
@@ -90,7 +90,7 @@ describe('a message that came in parts', () => {
     )
   })
 
-  it('shows what is missing where a part was lost', () => {
+  it('a lost fragment is marked as a gap', () => {
     const fragments = new Fragments()
     expect(fragments.take(extended(part(5, 20, 'later')), 0)).toEqual([])
     expect(fragments.give(999)).toEqual([])
@@ -98,7 +98,7 @@ describe('a message that came in parts', () => {
     expect(fragments.waiting).toBe(0)
   })
 
-  it('never waits with many others, and never takes more room than it says', () => {
+  it('the number and size of incomplete messages are bounded', () => {
     const fragments = new Fragments()
     const given = Array.from({ length: 50 }, (_, index) => fragments.take(extended(part(0, 900, 'a', index)), 0)).flat()
     expect(given).toHaveLength(42)

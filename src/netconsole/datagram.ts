@@ -1,23 +1,25 @@
-/** One datagram of netconsole (Documentation/networking/netconsole.rst of the kernel). */
+/** A parsed netconsole datagram (Documentation/networking/netconsole.rst in the kernel). */
 export type Datagram =
   | { readonly kind: 'plain'; readonly lines: readonly string[] }
   | {
       readonly kind: 'extended'
       readonly header: Header
-      /** The message and, behind a line end, its dictionary; of a fragment a part of that. */
+      /** The message, followed by a newline and its dictionary. A fragment holds only a part of that. */
       readonly body: Buffer
-      /** Where a message that was too long for one datagram was cut, in bytes of its body. */
+      /**
+       * The byte offset of this fragment and the total size of the body, if the message was too long for one datagram.
+       */
       readonly fragment?: { readonly offset: number; readonly total: number }
     }
 
 export type Header = {
-  /** Level and 8 times the facility; the kernel's own facility is 0. */
+  /** The syslog priority: the level plus 8 times the facility. The kernel's facility is 0. */
   readonly priority: number
   readonly sequence: string
   readonly timeUs: number
 }
 
-/** `2,471,28773688,-;`, or `6.14.8-2-pve,2,471,28773688,-,ncfrag=0/1135;` */
+/** Matches a header such as `2,471,28773688,-;` or `6.14.8-2-pve,2,471,28773688,-,ncfrag=0/1135;`. */
 const HEADER = /^(?:[^,;\s]{1,64},)?(\d{1,5}),(\d{1,20}),(\d{1,17}),([^;\n]{0,400});/
 const FRAGMENT = /(?:^|,)ncfrag=(\d{1,6})\/(\d{1,6})(?:,|$)/
 const MAX_HEADER = 512
@@ -37,11 +39,11 @@ export function readDatagram(bytes: Buffer): Datagram {
   return { ...read, fragment: { offset: Number(fragment[1]), total: Number(fragment[2]) } }
 }
 
-/** The message without its dictionary, as the kernel prints it to a console. */
+/** Formats the message without its dictionary, as the kernel prints it on a console. */
 export function textOf({ priority, timeUs }: Header, body: Buffer): string {
   const end = body.indexOf('\n')
   const message = body.subarray(0, end < 0 ? body.length : end).toString('utf8')
-  // What a program wrote to /dev/kmsg must not pass for the kernel's own words.
+  // Messages that a program wrote to /dev/kmsg are marked, so that they are not mistaken for kernel messages.
   const by = priority < FIRST_OF_PROGRAMS ? '' : '(a program) '
   return oneLine(`[${(timeUs / 1_000_000).toFixed(6).padStart(12)}] ${by}${message}`)
 }
@@ -55,7 +57,7 @@ function linesOf(text: string): readonly string[] {
 
 const MAX_LINE = 1_024
 
-/** Nothing in it that a terminal would take for a command, and no end of a line. */
+/** Removes control characters and line breaks so that the text is safe for a terminal, and limits its length. */
 export function oneLine(text: string): string {
   const clean = text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ').trimEnd()
   return clean.length <= MAX_LINE ? clean : `${clean.slice(0, MAX_LINE - 1)}…`

@@ -5,20 +5,20 @@ type Assembly = { readonly header: Header; readonly body: Buffer; readonly begun
 
 const MAX_MESSAGE = 65_536
 const MAX_ASSEMBLIES = 8
-/** The parts of a message leave at once; what is missing after this was lost on the way. */
+/** The kernel sends all fragments at once, so a fragment that is still missing after this time was lost. */
 const PATIENCE_MS = 1_000
 const GAP = ' [...] '
 
-/** Puts the messages of one host together that were cut for their length. A lost part costs that part alone. */
+/** Reassembles one host's fragmented messages. If a fragment is lost, the rest of the message is still returned. */
 export class Fragments {
-  /** Oldest first, by sequence number. */
+  /** The incomplete messages by sequence number, oldest first. */
   readonly #assemblies = new Map<string, Assembly>()
 
   get waiting(): number {
     return this.#assemblies.size
   }
 
-  /** Takes a part; answers the text of every message that is whole by it, or is given up. */
+  /** Adds a datagram and returns the text of every message that is now complete or has been abandoned. */
   take({ header, body, fragment }: Extended, nowMs: number): readonly string[] {
     if (fragment === undefined) return [textOf(header, body)]
     const { offset, total } = fragment
@@ -31,14 +31,14 @@ export class Fragments {
       parts: [],
     }
     this.#assemblies.set(header.sequence, assembly)
-    // Another message under the same number: the kernel has restarted.
+    // A different message with the same sequence number means that the kernel has restarted.
     if (assembly.body.length !== total) return [...given, ...this.#end(header.sequence), textOf(header, body)]
     body.copy(assembly.body, offset)
     assembly.parts.push([offset, offset + body.length])
     return isWhole(assembly) ? [...given, ...this.#end(header.sequence)] : given
   }
 
-  /** What has waited for too long, or all that waits. */
+  /** Removes and returns the incomplete messages that have timed out, or all of them. */
   give(nowMs: number | 'all'): readonly string[] {
     const due = [...this.#assemblies].filter(([, { begunMs }]) => nowMs === 'all' || nowMs - begunMs >= PATIENCE_MS)
     return due.flatMap(([sequence]) => this.#end(sequence))
@@ -73,7 +73,7 @@ function isWhole({ parts, body }: Assembly): boolean {
   return others.length === 0 && first !== undefined && first[0] === 0 && first[1] === body.length
 }
 
-/** What there is, with a mark wherever something is missing. */
+/** Joins the received fragments and marks each gap. */
 function known({ parts, body }: Assembly): Buffer {
   const there = merged(parts)
   const pieces = there.flatMap(([from, to], index) => {

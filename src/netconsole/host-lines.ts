@@ -2,10 +2,10 @@ import type { NetconsoleLine } from './settings.ts'
 
 const MAX_LINES = 1_000
 const MAX_CHARACTERS = 256 * 1024
-/** A panic with the stacks of every CPU is some thousand lines; more in a second is a flood. */
+/** A panic with the stacks of every CPU has a few thousand lines. More than this in one second counts as a flood. */
 const MAX_PER_SECOND = 5_000
 
-/** The newest lines of one host, within bounds of number, size and rate. */
+/** Buffers the most recent lines of one host, with limits on their number, size and rate. */
 export class HostLines {
   #lines: NetconsoleLine[] = []
   #characters = 0
@@ -19,7 +19,7 @@ export class HostLines {
     return { lines: this.#taken, dropped: this.#dropped, lastAtMs }
   }
 
-  /** Whether it was taken. */
+  /** Adds a line. Returns false if the rate limit dropped it. */
   add(line: NetconsoleLine, monoMs: number): boolean {
     if (monoMs - this.#secondMs >= 1_000) {
       this.#secondMs = monoMs
@@ -33,7 +33,7 @@ export class HostLines {
     this.#taken += 1
     this.#lines.push(line)
     this.#characters += line.text.length
-    // In slices, not one by one: moving a thousand entries for each line would cost more than the line.
+    // The buffer is pruned in batches, because shifting a thousand entries for every line would be too slow.
     if (this.#lines.length >= 2 * MAX_LINES || this.#characters > 2 * MAX_CHARACTERS) this.#prune()
     return true
   }

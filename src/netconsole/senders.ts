@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import type { KnownHost } from './settings.ts'
 
-/** All addresses of a name; empty where it has none. Never rejects. */
+/** Resolves a name to all its addresses, or to an empty list on failure. It never rejects. */
 export type Lookup = (name: string) => Promise<readonly string[]>
 
 export const systemLookup: Lookup = async (name) => {
@@ -13,7 +13,7 @@ export const systemLookup: Lookup = async (name) => {
   }
 }
 
-/** Which host an address belongs to. A name that does not resolve for now keeps what it resolved to before. */
+/** Maps source addresses to hosts. If a name temporarily fails to resolve, its previous addresses are kept. */
 export class Senders {
   readonly #lookup: Lookup
   #hosts: readonly KnownHost[]
@@ -35,7 +35,7 @@ export class Senders {
     this.#index()
   }
 
-  /** Asks for the addresses of all names again. */
+  /** Resolves all host names again. */
   async resolve(): Promise<void> {
     const names = [...new Set(this.#hosts.map(({ address }) => address).filter((address) => isIP(address) === 0))]
     const found = await Promise.all(names.map(async (name) => [name, await this.#lookup(name)] as const))
@@ -56,7 +56,7 @@ export class Senders {
   }
 }
 
-/** IPv4 as a socket for both sees it, and link-local addresses with their interface. */
+/** Normalizes an address by removing the prefix of an IPv4-mapped address and the zone of a link-local one. */
 function plain(address: string): string {
   return address
     .toLowerCase()

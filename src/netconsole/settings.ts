@@ -1,18 +1,18 @@
 export type NetconsoleSettings = {
-  /** The address to listen on; `0.0.0.0` and `::` for all. */
+  /** The address to listen on. `0.0.0.0` and `::` mean all addresses. */
   readonly listen: string
-  /** UDP; 0 takes any that is free. */
+  /** The UDP port. 0 picks a free one. */
   readonly port: number
-  /** Who may speak. */
+  /** The hosts whose messages are accepted. */
   readonly hosts: readonly KnownHost[]
 }
 
-/** `address`: an IP address or a name that resolves to some. */
+/** A host that may send messages. `address` is an IP address or a host name. */
 export type KnownHost = { readonly name: string; readonly address: string }
 
-/** One line as a person reads it: one line of text, such as `[   28.773688] softdog: Initiating system reboot`. */
+/** A formatted kernel log line, such as `[ 28.773688] softdog: Initiating system reboot`. */
 export type NetconsoleLine = {
-  /** When it arrived, by our own wall clock. */
+  /** The arrival time on the watchdog's wall clock. */
   readonly atMs: number
   readonly text: string
 }
@@ -21,8 +21,8 @@ export type NetconsoleStats = {
   readonly hosts: Readonly<
     Record<string, { readonly lines: number; readonly dropped: number; readonly lastAtMs?: number }>
   >
-  /** Datagrams from addresses that belong to no host. */
+  /** The number of datagrams from addresses that belong to no configured host. */
   readonly unknown: number
-  /** The newest of these addresses, at most a handful. */
+  /** The most recent few of those addresses. */
   readonly unknownSenders: readonly string[]
 }

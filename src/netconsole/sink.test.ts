@@ -40,7 +40,7 @@ async function until(holds: () => boolean): Promise<void> {
 }
 
 describe('the sink', () => {
-  it('keeps what a known host says, in both forms, and reports each line once', async () => {
+  it('the sink keeps plain and extended messages from a known host and reports each line once', async () => {
     const sink = await open()
     await send(sink, '[ 5401.200000] Kernel panic - not syncing: Fatal exception\n')
     await send(sink, '2,471,28773688,-;softdog: Initiating system reboot\n')
@@ -59,7 +59,7 @@ describe('the sink', () => {
     })
   })
 
-  it('puts parts together, and gives up one that was lost', async () => {
+  it('the sink reassembles fragments and times out on a lost one', async () => {
     const sink = await open()
     await send(sink, '6,416,1758426,-,ncfrag=0/31;the first chunk,')
     await send(sink, '6,417,1758427,-,ncfrag=0/31;another that never')
@@ -71,7 +71,7 @@ describe('the sink', () => {
     ])
   })
 
-  it('takes nothing from anybody else, and counts it', async () => {
+  it('the sink counts and discards datagrams from unknown senders', async () => {
     const sink = await open([{ name: 'pve1', address: '192.0.2.1' }])
     for (let each = 0; each < 3; each += 1) await send(sink, '2,471,28773688,-;softdog: Initiating system reboot\n')
     await until(() => sink.stats().unknown === 3)
@@ -82,14 +82,14 @@ describe('the sink', () => {
     await until(() => received.length === 1)
   })
 
-  it('knows hosts by name as well', async () => {
+  it('the sink recognises hosts that are configured by name', async () => {
     const sink = await open([{ name: 'pve1', address: 'pve1.example' }], { lookup: async () => ['127.0.0.1'] })
     await sink.use([{ name: 'pve1', address: 'pve1.example' }])
     await send(sink, 'x')
     await until(() => received.length === 1)
   })
 
-  it('says why it cannot listen, and leaves nothing', async () => {
+  it('the sink explains why it cannot listen and releases its socket', async () => {
     const first = await open()
     const again = await openNetconsole({ listen: '127.0.0.1', port: first.port, hosts: [] }, { wallMs: () => 0 })
     expect(again).toEqual({
@@ -109,7 +109,7 @@ describe('the sink', () => {
     })
   })
 
-  it('reports what was not whole when it is closed', async () => {
+  it('the sink flushes incomplete messages when it is closed', async () => {
     const sink = await open()
     await send(sink, '6,416,1758426,-,ncfrag=0/31;the first chunk,')
     await send(sink, 'mark')
@@ -120,7 +120,7 @@ describe('the sink', () => {
 })
 
 describe('the lines of one host', () => {
-  it('are bounded in number and in size, and the newest stay', () => {
+  it('the line buffer is bounded in count and size and keeps the newest lines', () => {
     const lines = new HostLines()
     for (let index = 0; index < 5_000; index += 1) lines.add({ atMs: index, text: `line ${index}` }, index * 10)
     expect(lines.since(0)).toHaveLength(1_000)
@@ -131,7 +131,7 @@ describe('the lines of one host', () => {
     expect(kept.length).toBeGreaterThan(200)
   })
 
-  it('are bounded in rate', () => {
+  it('the line buffer drops lines above the rate limit', () => {
     const lines = new HostLines()
     const taken = Array.from({ length: 6_000 }, () => lines.add({ atMs: 0, text: 'x' }, 100)).filter(Boolean)
     expect(taken).toHaveLength(5_000)
@@ -140,8 +140,8 @@ describe('the lines of one host', () => {
   })
 })
 
-describe('who speaks', () => {
-  it('is found by address, also as a socket for both protocols reports it', async () => {
+describe('senders', () => {
+  it('a sender is identified by its address, including an IPv4-mapped one', async () => {
     const found: Record<string, string[]> = { 'pve2.example': ['192.0.2.2', '2001:db8::2'] }
     const senders = new Senders(
       [
@@ -158,7 +158,7 @@ describe('who speaks', () => {
     expect(senders.hostOf('192.0.2.2')).toBeUndefined()
     await senders.resolve()
     expect(senders.hostOf('2001:db8::2')).toBe('pve2')
-    // The name server fails: what is known stays.
+    // When the name server fails, the known addresses are kept.
     delete found['pve2.example']
     await senders.resolve()
     expect(senders.hostOf('192.0.2.2')).toBe('pve2')

@@ -8,11 +8,11 @@ import { type Lookup, Senders, systemLookup } from './senders.ts'
 import type { KnownHost, NetconsoleLine, NetconsoleSettings, NetconsoleStats } from './settings.ts'
 
 export type NetconsoleParts = {
-  /** By the wall clock, milliseconds. */
+  /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number
-  /** Called once for each line. Must not throw. */
+  /** Called once for each line. It must not throw. */
   readonly onLine?: (host: string, line: NetconsoleLine) => void
-  /** The socket failed after it was opened: nothing is received any more. */
+  /** Called if the socket fails after it was opened. No more messages are received after that. */
   readonly onFailure?: (sentence: string) => void
   readonly lookup?: Lookup
 }
@@ -20,13 +20,13 @@ export type NetconsoleParts = {
 export type NetconsoleOpening = Result<{ sink: NetconsoleSink }, CodedFailure>
 
 const RESOLVE_EVERY_MS = 300_000
-/** How often messages are looked for of which a part was lost. */
+/** How often to flush messages that are missing a fragment. */
 const GIVE_EVERY_MS = 1_000
-/** A burst at a panic must not be lost while the loop is busy. */
+/** The buffer is large so that the burst from a kernel panic is not lost while the event loop is busy. */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
 const MAX_UNKNOWN_SENDERS = 8
 
-/** Listens for the last words of kernels. Never throws; what cannot be opened is a value. */
+/** Starts listening for kernel messages. It never throws, and returns a failure if the socket cannot be opened. */
 export function openNetconsole(settings: NetconsoleSettings, parts: NetconsoleParts): Promise<NetconsoleOpening> {
   const { listen, port } = settings
   const socket = createSocket(isIPv6(listen) ? 'udp6' : 'udp4')
@@ -60,8 +60,8 @@ function why(code: string): string {
 type Speaker = { readonly lines: HostLines; readonly fragments: Fragments }
 
 /**
- * Takes netconsole from known hosts, plain and extended, and keeps the newest lines of each. UDP proves no sender: a
- * line is a hint, and nothing is switched by it.
+ * Receives plain and extended netconsole messages from known hosts and keeps the most recent lines of each. UDP senders
+ * can be spoofed, so the lines are only informational and never trigger a power operation.
  */
 export class NetconsoleSink {
   readonly #socket: Socket
@@ -83,18 +83,18 @@ export class NetconsoleSink {
     try {
       socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES)
     } catch {
-      // The system's limit is lower: what it gives is used.
+      // The system allows only a smaller buffer, which has to do.
     }
     this.#resolveTimer = setInterval(() => void this.#senders.resolve(), RESOLVE_EVERY_MS)
     void this.#senders.resolve()
   }
 
-  /** Where it listens, once a port was given. */
+  /** The UDP port that the socket is bound to, or 0 after it is closed. */
   get port(): number {
     return this.#closed ? 0 : this.#socket.address().port
   }
 
-  /** After a change of the configuration. */
+  /** Replaces the list of hosts after a configuration change. */
   use(hosts: readonly KnownHost[]): Promise<void> {
     this.#senders.use(hosts)
     const names = new Set(hosts.map(({ name }) => name))
@@ -102,7 +102,7 @@ export class NetconsoleSink {
     return this.#senders.resolve()
   }
 
-  /** What is known of a host since then, oldest first. */
+  /** Returns the buffered lines of a host since the given time, oldest first. */
   lines(host: string, sinceMs: number): readonly NetconsoleLine[] {
     return this.#speakers.get(host)?.lines.since(sinceMs) ?? []
   }
@@ -112,7 +112,7 @@ export class NetconsoleSink {
     return { hosts, unknown: this.#unknown, unknownSenders: this.#unknownSenders }
   }
 
-  /** Nothing of it is left when this resolves. */
+  /** Stops listening. The socket and all timers are released when the promise resolves. */
   close(): Promise<void> {
     if (this.#closed) return Promise.resolve()
     this.#closed = true

@@ -2,14 +2,14 @@ import { z } from 'zod'
 
 const SERVER_EXPECTED = 'the address of the server is expected, such as https://push.example.org'
 
-/** A server in the configuration, with a path where it lives below one; without a slash at its end in the program. */
+/** Returns the schema of a server URL with an optional base path. Trailing slashes are removed. */
 export const serverAddress = () =>
   z
     .string({ error: SERVER_EXPECTED })
     .refine(isServerAddress, SERVER_EXPECTED)
     .transform((text) => withoutSlash(text))
 
-/** `https://host/path`, and nothing that could be or hide a secret. */
+/** Accepts only URLs like `https://host/path`. Credentials, queries and fragments could contain a secret. */
 function isServerAddress(text: string): boolean {
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) return false
   const { username, password, search, hash } = new URL(text)
@@ -20,7 +20,7 @@ export function withoutSlash(text: string): string {
   return text.replace(/\/+$/, '')
 }
 
-/** A part of a short URL as it was meant; undefined where its percent signs are none. */
+/** Percent-decodes a part of a short URL. Returns undefined if the encoding is invalid. */
 export function decoded(text: string): string | undefined {
   try {
     return decodeURIComponent(text)

@@ -4,7 +4,7 @@ import { asItIs, type Escape, longestBeginning } from './fit.ts'
 
 const starred: Escape = (character) => (character === '*' ? '\\*' : character)
 
-describe('the longest beginning that fits', () => {
+describe('escaping and truncating', () => {
   it.each([
     ['abc', 3, 'abc'],
     ['abcd', 3, 'ab…'],
@@ -16,17 +16,17 @@ describe('the longest beginning that fits', () => {
     ['abc', 0, ''],
     ['', 0, ''],
     ['🔥🔥', 3, '🔥…'],
-  ])('of %j in %i is %j', (text, max, beginning) => {
+  ])('the text %j truncated to %i is %j', (text, max, beginning) => {
     expect(longestBeginning(text, max, starred)).toBe(beginning)
   })
 
-  it('is counted as the channel counts, the ellipsis too', () => {
+  it('the text and the ellipsis are measured with the size function of the channel', () => {
     expect(longestBeginning('äääää', 8, asItIs, Buffer.byteLength)).toBe('ää…')
     expect(longestBeginning('ä', 2, asItIs, Buffer.byteLength)).toBe('ä')
     expect(longestBeginning('ää', 2, asItIs, Buffer.byteLength)).toBe('')
   })
 
-  it('never cuts through an escape, and cuts only what does not fit', () => {
+  it('truncation never splits an escape and leaves text that fits unchanged', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', '*', '🔥', ' ') }), fc.nat(30), (text, max) => {
         const beginning = longestBeginning(text, max, starred)

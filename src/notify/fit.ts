@@ -1,18 +1,18 @@
-/** How one character is written for a channel. `text` and `at` give what stands around it. */
+/** Escapes one character for a channel. `text` and `at` provide the surrounding context. */
 export type Escape = (character: string, at: number, text: string) => string
 
 const ELLIPSIS = '…'
 
 /**
- * The longest beginning of `text` that takes at most `max`, escaped, with an ellipsis where something was cut. An escape
- * is never cut through. `sizeOf` is what the channel counts for what `writtenAs` gave; UTF-16 units by default, which is
- * never less than what a channel counts that counts characters.
+ * Escapes `text` and truncates it to size `max`, ending truncated text with an ellipsis. It never splits an escape
+ * sequence. `sizeOf` measures escaped text as the channel does. The default counts UTF-16 code units, which is never
+ * less than the number of characters.
  */
 export function longestBeginning(text: string, max: number, writtenAs: Escape, sizeOf = lengthOf): string {
   const ellipsis = sizeOf(ELLIPSIS)
   let written = ''
   let size = 0
-  /** What is kept if it turns out that not all of it fits. */
+  /** The prefix to return if the whole text does not fit. */
   let kept = ''
   let at = 0
   for (const character of text) {
@@ -30,7 +30,7 @@ function lengthOf(piece: string): number {
   return piece.length
 }
 
-/** For what needs no escape. */
+/** An escape function that leaves every character unchanged. */
 export const asItIs: Escape = (character) => character
 
 export function startsLine(at: number, text: string): boolean {

@@ -14,11 +14,11 @@ describe('an address', () => {
     ['/relative', undefined],
     [`https://example.org/${'x'.repeat(500)}`, undefined],
     [undefined, undefined],
-  ])('%s is the link %s', (text, address) => {
+  ])('the URL %s becomes the link %s', (text, address) => {
     expect(webAddress(text)).toBe(address)
   })
 
-  it('that is no link stays text', () => {
+  it('a value that is not a web URL stays text', () => {
     const alert = sampleAlert({ runbookUrl: 'see wiki', link: 'https://example.org/graph' })
     expect(links(alert)).toEqual([{ word: 'Source', address: 'https://example.org/graph' }])
     const lines = linesWithoutLinks(alert, sampleMessage())

@@ -3,7 +3,7 @@ import { alertLines } from './wording.ts'
 
 const MAX_ADDRESS = 400
 
-/** The pages about an alert that can be shown as links, with a word for each. */
+/** Returns the alert's URLs that can be shown as links, each with a label. */
 export function links(alert: MessageAlert): { readonly word: string; readonly address: string }[] {
   const found = [
     { word: 'Open', address: webAddress(alert.pageUrl) },
@@ -13,7 +13,7 @@ export function links(alert: MessageAlert): { readonly word: string; readonly ad
   return found.flatMap(({ word, address }) => (address === undefined ? [] : [{ word, address }]))
 }
 
-/** The lines of an alert without those that `links` gives; what is no web address stays a line of text. */
+/** Returns the lines of an alert without the URLs that `links` returns. A value that is not a web URL stays as text. */
 export function linesWithoutLinks(alert: MessageAlert, message: Message): string[] {
   const { pageUrl, runbookUrl, link, ...rest } = alert
   const asText = {
@@ -25,8 +25,8 @@ export function linesWithoutLinks(alert: MessageAlert, message: Message): string
 }
 
 /**
- * The address of a page in a form that no markup can mistake for anything else; undefined where it is none, pretends to
- * be another (`https://bank@elsewhere`), or is longer than a link may be.
+ * Encodes a web URL so that it is safe in any markup. Returns undefined if the URL is invalid, too long or contains
+ * credentials that could disguise its host (`https://bank@elsewhere`).
  */
 export function webAddress(text: string | undefined): string | undefined {
   const url = URL.parse(text ?? '')
@@ -35,7 +35,7 @@ export function webAddress(text: string | undefined): string | undefined {
   return address.length <= MAX_ADDRESS ? address : undefined
 }
 
-/** What a URL prints of itself is ASCII. */
+/** Percent-encodes one character. A serialized URL contains only ASCII, so one byte is enough. */
 function percent(character: string): string {
   return `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
 }

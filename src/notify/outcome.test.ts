@@ -12,7 +12,7 @@ const answer = (status: number, retryAfterMs?: number): HttpAnswer => ({
   ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
 })
 
-describe('an answer that is no success', () => {
+describe('unsuccessful responses', () => {
   it.each([
     [400, 'rejected', 'plain', false],
     [401, 'credentials-refused', 'never', false],
@@ -31,11 +31,11 @@ describe('an answer that is no success', () => {
     [301, 'rejected', 'never', false],
     [307, 'rejected', 'never', false],
     [100, 'malformed-answer', 'later', true],
-  ])('%i', (status, code, advice, mayHaveArrived) => {
+  ])('HTTP status %i is classified', (status, code, advice, mayHaveArrived) => {
     expect(refusedBy(answer(status))).toMatchObject({ ok: false, code, advice, mayHaveArrived })
   })
 
-  it('says when to come back, and what the service said', () => {
+  it("a failure carries the retry delay and the service's error text", () => {
     expect(refusedBy(answer(429, 1500), 'slow down')).toEqual({
       ok: false,
       code: 'rate-limited',
@@ -48,20 +48,20 @@ describe('an answer that is no success', () => {
     expect(refusedBy(answer(500))).not.toHaveProperty('retryAfterMs')
   })
 
-  it('says how to fix a redirect', () => {
+  it('a redirect failure says that redirects are not followed', () => {
     expect(refusedBy(answer(302)).sentence).toContain('not followed')
   })
 })
 
-describe('no answer', () => {
-  it('is worth another try', () => {
+describe('no response', () => {
+  it('a request without a response is retried', () => {
     const failure = { ok: false, code: 'timeout', sentence: 'no whole answer', mayHaveArrived: true } as const
     expect(unanswered(failure)).toEqual({ ...failure, advice: 'later' })
   })
 })
 
 describe('the plain form', () => {
-  it('is the last one', () => {
+  it('a rejection of the plain form is permanent', () => {
     const refusal = refused('rejected', 'plain', 'no')
     expect(finalIfPlain(refusal, false).advice).toBe('plain')
     expect(finalIfPlain(refusal, true).advice).toBe('never')
@@ -70,7 +70,7 @@ describe('the plain form', () => {
 })
 
 describe('a secret that is missing', () => {
-  it('is a failure with its reason', async () => {
+  it('a missing secret is a failure that names the cause', async () => {
     const send = () => Promise.reject(new SecretMissing('the environment variable X is not set'))
     expect(await withSecrets(send)).toEqual({
       ok: false,
@@ -81,35 +81,35 @@ describe('a secret that is missing', () => {
     })
   })
 
-  it('is not mistaken for an internal error', async () => {
+  it('a missing secret is distinguished from an internal error', async () => {
     await expect(withSecrets(() => Promise.reject(new TypeError('ours')))).rejects.toThrow('ours')
   })
 })
 
-describe('a few words', () => {
-  it('are one printable line', () => {
+describe('response excerpts', () => {
+  it('an excerpt is one short printable line', () => {
     expect(fewWords(' no\r\n\u0000such\u202e \u001b[31mtopic ')).toBe('no such [31mtopic')
     expect(fewWords('🔥'.repeat(500)).length).toBeLessThanOrEqual(200)
     expect(fewWords(`${'x'.repeat(199)}🔥`).isWellFormed()).toBe(true)
   })
 
-  it('hold no secret, however it is spelled', () => {
+  it('an excerpt contains no secret in any encoding', () => {
     const secret = 'T0k/en "1"'
     const said = [secret, encodeURIComponent(secret), JSON.stringify(secret), Buffer.from(secret).toString('base64')]
     for (const text of said) expect(fewWords(`wrong: ${text}!`, ['', secret])).toMatch(/^wrong: "?\*\*\*"?!$/)
   })
 
-  it('are cut after the secrets are out of it', () => {
+  it('an excerpt is truncated only after the secrets are redacted', () => {
     expect(fewWords(`${'x'.repeat(195)}SECRET-TOKEN`, ['SECRET-TOKEN'])).not.toContain('SECRE')
   })
 })
 
-describe('an object in an answer', () => {
-  it.each(['', 'null', '12', '"x"', '<html>', '{'])('is missing in %j', (text) => {
+describe('JSON objects in responses', () => {
+  it.each(['', 'null', '12', '"x"', '<html>', '{'])('the text %j is not parsed as a JSON object', (text) => {
     expect(parseJsonObject(text)).toBeUndefined()
   })
 
-  it('is what was sent', () => {
+  it('a JSON object is parsed', () => {
     expect(parseJsonObject('{"id":"x"}')).toEqual({ id: 'x' })
   })
 })

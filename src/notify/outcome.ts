@@ -15,15 +15,15 @@ export function refused(
   return { ok: false, code, advice, sentence, mayHaveArrived, ...rest }
 }
 
-/** No answer at all: always worth another try. */
+/** Returns the outcome of a request that got no response. Such a request is always retried. */
 export function unanswered(failure: HttpFailure): Refused {
   const { code, sentence, mayHaveArrived } = failure
   return refused(code, 'later', sentence, { mayHaveArrived })
 }
 
 /**
- * What a status that is no success means where the service's documentation says nothing else. A redirect is a wrong
- * address: it was not followed, and nothing arrived.
+ * Maps an unsuccessful HTTP status to a failure, for statuses that the service does not document specifically. A
+ * redirect is not followed, so it counts as a wrong URL.
  */
 export function refusedBy(answer: HttpAnswer, words = ''): Refused {
   const { status, retryAfterMs, sentBytes } = answer
@@ -45,7 +45,7 @@ export function refusedBy(answer: HttpAnswer, words = ''): Refused {
   return refused('malformed-answer', 'later', said, { mayHaveArrived: true })
 }
 
-/** Runs a try; a secret that cannot be read is a failure with its reason, and worth another try once it can be. */
+/** Runs `send` and turns an unreadable secret into a retryable failure. */
 export async function withSecrets(send: () => Promise<SendOutcome>): Promise<SendOutcome> {
   try {
     return await send()
@@ -55,15 +55,12 @@ export async function withSecrets(send: () => Promise<SendOutcome>): Promise<Sen
   }
 }
 
-/** What asks for the plain form is refused permanently where that was the plain form already. */
+/** Makes a failure permanent if it advises the plain form and the plain form was already used. */
 export function finalIfPlain(refusal: Refused, plain: boolean): Refused {
   return plain && refusal.advice === 'plain' ? { ...refusal, advice: 'never' } : refusal
 }
 
-/**
- * What came of changing a message that is there: whatever refuses the change permanently, a new message finds out whether it
- * refuses that as well.
- */
+/** Turns a permanently rejected edit into the advice to send a new message, which the service may still accept. */
 export function resendIfFinal<Outcome extends { readonly ok: true }>(
   outcome: Outcome | Refused,
   plain: boolean,
@@ -73,8 +70,8 @@ export function resendIfFinal<Outcome extends { readonly ok: true }>(
 }
 
 /**
- * A few printable words of an answer, for a sentence; never more, since it came from outside. Services like to repeat
- * what they were sent, so no secret is left in it, in none of its usual spellings.
+ * Returns a short, printable excerpt of an untrusted response. Services often echo their input, so secrets are redacted
+ * in all their common encodings.
  */
 export function fewWords(text: string, secrets: readonly string[] = []): string {
   return withoutSecrets(text, secrets)

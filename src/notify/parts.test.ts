@@ -25,7 +25,7 @@ function way(own: { withinMs?: number; now?: () => number; signal?: AbortSignal 
 }
 
 describe('sending in parts', () => {
-  it('sends each, in order, and counts what was sent', async () => {
+  it('parts are sent in order and counted', async () => {
     const sent: string[] = []
     const end = await sendParts(
       PARTS,
@@ -41,7 +41,7 @@ describe('sending in parts', () => {
     expect(isAllSent(end.progress, 6)).toBe(true)
   })
 
-  it('goes on where it was stopped', async () => {
+  it('sending resumes at the part that failed', async () => {
     const end = await sendParts(
       PARTS,
       NOTHING_YET,
@@ -67,7 +67,7 @@ describe('sending in parts', () => {
     expect(indexes).toEqual([1, 2])
   })
 
-  it('makes no post before its turn', async () => {
+  it('a part is not rendered until it is due', async () => {
     let made = 0
     function* parts() {
       for (const part of PARTS) {
@@ -79,7 +79,7 @@ describe('sending in parts', () => {
     expect(made).toBe(1)
   })
 
-  it('leaves a long rest to the outbox and takes a short one', async () => {
+  it('a short rate limit is waited out, and a long one is left to the outbox', async () => {
     const post = (restMs: number) => async (body: string) => ({ ok: true, id: body, restMs }) as const
     expect(await sendParts(PARTS, NOTHING_YET, post(1), way())).toMatchObject({ progress: { alerts: 6 } })
     const end = await sendParts(PARTS, NOTHING_YET, post(1234.5), way())
@@ -87,11 +87,11 @@ describe('sending in parts', () => {
       progress: { alerts: 2 },
       stopped: { code: 'rate-limited', advice: 'later', retryAfterMs: 1235, mayHaveArrived: false },
     })
-    // Nothing follows the last, so nothing waits for it.
+    // There is no wait after the last part.
     expect((await sendParts(PARTS.slice(2), NOTHING_YET, post(99_999), way())).stopped).toBeUndefined()
   })
 
-  it('begins no further post after its time, or after an abort', async () => {
+  it('no further post starts after the time limit or an abort', async () => {
     let now = 0
     const slow = async (body: string) => {
       now += 1001
@@ -113,11 +113,11 @@ describe('sending in parts', () => {
 
 describe('progress', () => {
   it.each([undefined, '', '{', 'null', '[]', '{"alerts":-1,"ids":[]}', '{"alerts":1.5,"ids":[]}', '{"alerts":1}'])(
-    '%j is nothing yet',
+    'the invalid progress %j means that nothing was sent',
     (text) => expect(readProgress(text)).toEqual(NOTHING_YET),
   )
 
-  it('is written only where something has left', () => {
+  it('progress is written only after a post was sent', () => {
     expect(writeProgress(NOTHING_YET)).toBeUndefined()
     const failure = refused('server-error', 'later', 'no')
     expect(stoppedAt(failure, NOTHING_YET)).toEqual(failure)
@@ -126,14 +126,14 @@ describe('progress', () => {
     expect(stoppedAt(refused('not-found', 'anew', 'gone'), some).progress).toBeUndefined()
   })
 
-  it('of a message without alerts is one post', () => {
+  it('a message without alerts is complete after one post', () => {
     expect(isAllSent(NOTHING_YET, 0)).toBe(false)
     expect(isAllSent({ alerts: 0, ids: ['a'] }, 0)).toBe(true)
   })
 })
 
 describe('packing', () => {
-  it('keeps the order, loses nothing, and packs alike wherever it begins', () => {
+  it('packing keeps the order, loses nothing and gives the same groups when resumed', () => {
     const limits = { count: 4, size: 10, sizeOf: (size: number) => size }
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 12 })), (sizes) => {
@@ -150,7 +150,7 @@ describe('packing', () => {
     )
   })
 
-  it('shares between bounds', () => {
+  it('the size per alert stays within its bounds', () => {
     const bounds = { total: 100, min: 10, max: 60 }
     expect([0, 1, 2, 5, 1000].map((alerts) => share(alerts, bounds))).toEqual([60, 60, 50, 20, 10])
   })

@@ -5,34 +5,34 @@ import type { SendOutcome } from '../ports/notifier.ts'
 import { refused } from './outcome.ts'
 
 /**
- * A message of many alerts leaves in several posts. Each holds whole alerts, in their order, so that how many alerts
- * were sent says where to go on, in the plain form as well as in the rich one.
+ * One post of a message that is split into several. Each post holds whole alerts in order, so the number of alerts sent
+ * determines where to resume, in both the plain and the rich form.
  */
 export type Part<Body> = { readonly alerts: number; readonly body: Body }
 
-/** What was got through: how many alerts, and the id of each post, in order. */
+/** The number of alerts that have been sent, and the ID of each post in order. */
 export type Progress = { readonly alerts: number; readonly ids: readonly string[] }
 
 export const NOTHING_YET: Progress = { alerts: 0, ids: [] }
 
-/** What came of one post. `restMs`: the service wants to be left alone for so long before the next. */
+/** The result of one post. `restMs` is how long the service asks the client to wait before the next one. */
 export type Posted = { readonly ok: true; readonly id: string; readonly restMs?: number } | Refusal
 export type Refusal = Extract<SendOutcome, { ok: false }>
 
-/** A rest that is short is taken while the message is on its way; a longer one is the outbox's. */
+/** A rate limit up to this long is waited out during delivery. The outbox reschedules the message for a longer one. */
 const SHORT_REST_MS = 1_000
 
 export type Way = {
-  /** No further post is begun after so long. */
+  /** The time limit after which no further post is started. */
   readonly withinMs: number
   readonly signal: AbortSignal
-  /** Milliseconds of a clock that nobody sets. */
+  /** Returns the time of a monotonic clock in milliseconds. */
   readonly now: () => number
 }
 
 /**
- * Sends the posts that are left, one after the other, and makes each only when its turn has come. Answers how far it
- * came, and what stopped it.
+ * Sends the remaining posts sequentially and renders each one only when it is due. Returns the progress and the failure
+ * that stopped it, if any.
  */
 export async function sendParts<Body>(
   parts: Iterable<Part<Body>>,
@@ -56,7 +56,7 @@ export async function sendParts<Body>(
   return { progress }
 }
 
-/** Waits where the wait is short. Answers why it did not. */
+/** Waits out a short rate limit. Returns a failure if the wait is too long or is cancelled. */
 export async function rest(restMs: number, signal: AbortSignal): Promise<Refusal | undefined> {
   if (restMs > SHORT_REST_MS) return exhausted(restMs)
   try {
@@ -68,7 +68,7 @@ export async function rest(restMs: number, signal: AbortSignal): Promise<Refusal
   }
 }
 
-/** The service would refuse the next post: it has said how long it wants to be left alone. */
+/** Returns the failure for a post that is not attempted because the rate limit is exhausted. */
 function exhausted(restMs: number): Refusal {
   const retryAfterMs = Math.ceil(restMs)
   return refused('rate-limited', 'later', `it takes the next post in ${spell(retryAfterMs)}`, { retryAfterMs })
@@ -78,10 +78,7 @@ function tooSlow(): Refusal {
   return refused('timeout', 'later', 'it answers slowly: more posts are to follow', { retryAfterMs: 0 })
 }
 
-/**
- * Consecutive items in as few groups as they fit in, at least one. An item that is too large for a group has one to
- * itself.
- */
+/** Packs consecutive items into as few groups as possible, and at least one. An oversized item gets its own group. */
 export function* packed<Item>(
   items: Iterable<Item>,
   limits: { readonly count: number; readonly size: number; readonly sizeOf: (item: Item) => number },
@@ -101,17 +98,17 @@ export function* packed<Item>(
   yield group
 }
 
-/** Each as it is asked for: of ten thousand alerts only those are written that leave in this try. */
+/** Maps items lazily, so that only the alerts that are sent in this attempt are rendered. */
 export function* written<Item, Form>(items: readonly Item[], write: (item: Item) => Form): Generator<Form> {
   for (const item of items) yield write(item)
 }
 
-/** How large each of `alerts` may be, so that many of them are still a handful of posts. */
+/** Returns the size limit per alert that keeps a message with many alerts to a few posts. */
 export function share(alerts: number, { total, min, max }: Record<'total' | 'min' | 'max', number>): number {
   return Math.max(min, Math.min(max, Math.floor(total / Math.max(1, alerts))))
 }
 
-/** What `writeProgress` wrote; anything else is nothing yet. */
+/** Parses the output of `writeProgress`. Any other input means that nothing has been sent. */
 export function readProgress(text: string | undefined): Progress {
   return progressIn(parseJson(text ?? '')) ?? NOTHING_YET
 }
@@ -123,18 +120,18 @@ export function progressIn(found: unknown): Progress | undefined {
   return { alerts: alerts as number, ids: ids.filter((id) => typeof id === 'string') }
 }
 
-/** Undefined where nothing has left yet. */
+/** Serializes the progress, or returns undefined if nothing has been sent. */
 export function writeProgress(progress: Progress): string | undefined {
   return progress.ids.length === 0 ? undefined : JSON.stringify(progress)
 }
 
-/** What stopped a message, with what was got through of it. A message that is to be posted again starts over. */
+/** Attaches the progress to a failure, unless the message has to be sent again from the start. */
 export function stoppedAt(refusal: Refusal, progress: Progress): Refusal {
   const written = refusal.advice === 'anew' ? undefined : writeProgress(progress)
   return written === undefined ? refusal : { ...refusal, progress: written }
 }
 
-/** Whether all of a message has been sent. A message without alerts is one post. */
+/** Reports whether the whole message has been sent. A message without alerts takes one post. */
 export function isAllSent(progress: Progress, alerts: number): boolean {
   return progress.ids.length > 0 && progress.alerts >= alerts
 }

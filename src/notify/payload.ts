@@ -1,29 +1,30 @@
 import type { Message, MessageAlert } from '../ports/notifier.ts'
 import { cut, isMoment, plainText, titleLine } from './wording.ts'
 
-/** Fields are only ever added to a version; whoever reads it should not mind those that it does not know. */
+/** The payload version. Fields may be added within a version, so consumers should ignore unknown fields. */
 export const PAYLOAD_VERSION = '1'
 
 const SHORT_LINE = 300
 const SHORT_TEXT = 2000
 
 /**
- * A message as the text of a JSON object, for programs: the body that the webhook posts and that a command reads.
+ * Serializes a message as the JSON object that the webhook channel posts and the command channel reads.
  *
- * - `version`: '1'. `key`: the same for every try of a message, so what was seen is not taken twice. `thread`: the same
- *   for all messages about the same thing.
- * - `kind`: alerts, digest, drill or test. `status`: firing, resolved or notice. `severity`: info, warning, critical or
- *   emergency. `sender`: the name of this watchdog. `createdAt`: when the message came to be.
- * - `title` and `text`: what a person reads in a channel without markup. `late`: a sentence where it comes late.
- * - `alerts`: each with `fingerprint` (16 hex digits), `event` (firing, escalated, reminder, resolved, notice or update),
- *   `status`, `severity`, `summary`, `description`, `labels`, `annotations`, `startsAt`, `endsAt`, `runbookUrl`, `link`,
- *   `pageUrl` (its card), `acknowledgedBy`, `folded` (how many alerts it inhibits) and `timeline` (`at`, `sentence`).
+ * - `version` is '1'. `key` is the same for every attempt, so receivers can deduplicate. `thread` is the same for all
+ * messages about the same subject.
+ * - `kind` is alerts, digest, drill or test. `status` is firing, resolved or notice. `severity` is info, warning,
+ * critical or emergency. `sender` is the name of this watchdog, and `createdAt` is when the message was created.
+ * - `title` and `text` are the plain-text rendering. `late` is a sentence that is present if delivery was delayed.
+ * - Each of the `alerts` has `fingerprint` (16 hex digits), `event` (firing, escalated, reminder, resolved, notice or
+ * update), `status`, `severity`, `summary`, `description`, `labels`, `annotations`, `startsAt`, `endsAt`, `runbookUrl`,
+ * `link`, `pageUrl` (its card on the status page), `acknowledgedBy`, `folded` (the number of alerts that it inhibits)
+ * and `timeline` (`at`, `sentence`).
  *
- * Times are RFC 3339 in UTC. What is not known is left out. Text is plain and not escaped: it may hold anything that a
- * label can. `short`: the same form with long texts cut, without annotations and timeline.
+ * Times are RFC 3339 in UTC. Unknown values are omitted. Text is not escaped and may contain anything that a label can.
+ * With `short`, long texts are truncated, and the annotations and the timeline are empty.
  */
 export function payloadText(message: Message, short = false): string {
-  // Half a character can be written in JSON, but many that read it refuse the whole for it.
+  // JSON can encode a lone surrogate, but many parsers then reject the whole document.
   const whole = (_key: string, value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value)
   return JSON.stringify(payloadOf(message, short), whole)
 }

@@ -13,21 +13,21 @@ const request: SendRequest = { message: sampleMessage({ alerts }), plain: false 
 const summariesIn = (texts: readonly string[]) => texts.join('').match(/alert \d\./g)
 
 describe('sending text', () => {
-  it('answers the last post as its reference', async () => {
+  it('sendText returns the last post as its reference', async () => {
     let posts = 0
     const outcome = await sendText(request, LIMITS, way, async () => ({ ok: true, id: `id${posts++}` }))
     expect(posts).toBeGreaterThan(2)
     expect(outcome).toEqual({ ok: true, ref: `id${posts - 1}` })
   })
 
-  it('has no progress before the first post, and keeps it over tries that get nowhere', async () => {
+  it('sendText has no progress before the first post and keeps it across failed attempts', async () => {
     const fail = async () => refused('unreachable', 'later', 'no')
     expect(refusalOf(await sendText(request, LIMITS, way, fail)).progress).toBeUndefined()
     const progress = '{"alerts":2,"ids":["a"]}'
     expect(refusalOf(await sendText({ ...request, progress }, LIMITS, way, fail)).progress).toBe(progress)
   })
 
-  it('reports each alert once, also where the rest is divided in another way', async () => {
+  it('sendText sends each alert once, even if a retry splits the rest differently', async () => {
     const texts: string[] = []
     let progress: string | undefined
     for (let tries = 0; tries < 20; tries += 1) {
@@ -49,7 +49,7 @@ describe('sending text', () => {
     expect(summariesIn(texts)).toEqual(alerts.map(({ summary }) => summary))
   })
 
-  it('does nothing where everything is sent already', async () => {
+  it('sendText does nothing if everything was already sent', async () => {
     const progress = '{"alerts":7,"ids":["a","b"]}'
     const post = () => expect.unreachable()
     expect(await sendText({ ...request, progress }, LIMITS, way, post)).toEqual({ ok: true, ref: 'b' })

@@ -3,8 +3,8 @@ import { isAllSent, type Posted, readProgress, sendParts, stoppedAt } from './pa
 import { type TextLimits, type TextPart, textParts } from './text-parts.ts'
 
 /**
- * Sends a message as plain text in as many posts as it takes. A later try begins with the first alert that was not sent,
- * also where the rest is now divided in another way. Answers the id of the last post as the reference.
+ * Sends a message as plain text in as many posts as needed. A retry resumes at the first unsent alert, even if the rest
+ * is now split differently. The returned reference is the ID of the last post.
  */
 export async function sendText(
   { message, progress }: SendRequest,

@@ -1,11 +1,11 @@
 import type { Failure } from '../core/result.ts'
 
-/** What follows the `?` of a short URL. */
+/** The query parameters of a short URL. */
 export type Options = {
-  /** The first of that name that says something. */
+  /** Returns the first non-empty value of the parameter. */
   get(name: string): string | undefined
   all(name: string): readonly string[]
-  /** `usual` where it is not given; undefined where it is neither yes nor no. */
+  /** Parses a boolean parameter. Returns `usual` if it is absent, and undefined if it is neither yes nor no. */
   isYes(name: string, usual: boolean): boolean | undefined
 }
 
@@ -13,11 +13,12 @@ const YES = new Set(['yes', 'y', 'true', '1'])
 const NO = new Set(['no', 'n', 'false', '0'])
 
 /**
- * The options of a short URL as shoutrrr reads them: in any letter case, and some by several names (`names`: written name
- * -> the name that it is asked for by). `ignored`: what shoutrrr lets one say that our messages decide by themselves, such
- * as their title; it may stand there, and changes nothing. Undefined where there is anything else: it may be what keeps a
- * message private, or a part of a secret. Source: pkg/format/prop_key_resolver.go and format.go of nicholas-fedor/shoutrrr
- * 0.9.1; the names are the `key` tags of each service's config.
+ * Parses the query of a short URL like shoutrrr does: names are case-insensitive, and `names` maps each alias to its
+ * canonical name. `ignored` lists shoutrrr options that are accepted but have no effect, such as the title. Returns
+ * undefined for any other parameter, because it could be a privacy setting or part of a secret.
+ *
+ * See pkg/format/prop_key_resolver.go and format.go in nicholas-fedor/shoutrrr 0.9.1. The names are the `key` tags of
+ * each service's config.
  */
 export function optionsOf(
   url: URL,
@@ -44,7 +45,7 @@ export function yesOrNo(text: string): boolean | undefined {
   return YES.has(word) || (NO.has(word) ? false : undefined)
 }
 
-/** Why a short URL cannot be used. The sentence repeats nothing of it. */
+/** Returns the failure for an invalid short URL. The sentence must not quote any part of the URL. */
 export function wrong(sentence: string): Failure {
   return { ok: false, sentence }
 }

@@ -20,7 +20,7 @@ const many = (count: number, description = 'No probe has answered.') =>
   })
 
 describe('text parts', () => {
-  it('are one where it fits, with what is known and who says it', () => {
+  it('a message that fits is one post with its details and sender', () => {
     expect(textParts(sampleMessage({ late: 'delivered 3 h late' }), characters)).toMatchObject([
       {
         title: '🔥 CRITICAL pve3 is down',
@@ -40,18 +40,18 @@ describe('text parts', () => {
     ])
   })
 
-  it('say the summary where the title says something else', () => {
+  it('a post includes the summary if it differs from the title', () => {
     const [part] = textParts(sampleMessage({ title: 'trouble' }), characters)
     expect(part?.text).toContain('🔥 CRITICAL pve3 is down\nfired')
   })
 
-  it('say who speaks where there is nothing to report', () => {
+  it('a post without alerts still names the sender', () => {
     expect(textParts(sampleMessage({ alerts: [], title: 'a test' }), characters)).toEqual([
       { title: '🔥 CRITICAL a test', text: '— watchdog', first: 0, next: 0, alerts: [] },
     ])
   })
 
-  it('shorten each alert before there are many messages', () => {
+  it('alerts are shortened rather than spread over many posts', () => {
     const long = 'x'.repeat(5000)
     expect(textParts(many(1, long), characters)).toHaveLength(1)
     expect(textParts(many(5, long), characters).length).toBeLessThanOrEqual(3)
@@ -66,7 +66,7 @@ describe('text parts', () => {
     ).toEqual([])
   })
 
-  it('hold whole alerts rather than halves where they fit', () => {
+  it('an alert is not split across posts', () => {
     const parts = textParts(many(12, ''), characters)
     expect(parts.length).toBeGreaterThan(1)
     expect(parts.flatMap(({ text }) => text.match(/Runbook: \S+/g) ?? [])).toHaveLength(12)
@@ -75,7 +75,7 @@ describe('text parts', () => {
   it.each([
     ['characters', characters],
     ['bytes', bytes],
-  ])('never break a limit, lose an alert or change the order, in %s', (_, limits) => {
+  ])('posts respect the limits and keep all alerts in order, measured in %s', (_, limits) => {
     fc.assert(
       fc.property(hostileMessage, (message) => {
         const parts = textParts(message, limits)
@@ -99,7 +99,7 @@ describe('text parts', () => {
     )
   })
 
-  it('go on where an earlier try ended', () => {
+  it('splitting resumes where an earlier attempt ended', () => {
     fc.assert(
       fc.property(hostileMessage, (message) => {
         const [first, ...rest] = textParts(message, characters)

@@ -2,14 +2,17 @@ import type { Message, MessageAlert } from '../ports/notifier.ts'
 import { asItIs, longestBeginning } from './fit.ts'
 import { alertLines, isAllInTitle, mark, oneLine, titleLine } from './wording.ts'
 
-/** What a channel takes at once. `size` counts as the channel counts: it grows with the text, never less than its length. */
+/**
+ * The size limits of one post. `size` measures text as the channel does. It must be monotonic and at least the text's
+ * length.
+ */
 export type TextLimits = {
   readonly maxTitle: number
   readonly maxText: number
   size(text: string): number
 }
 
-/** One message of a channel: the alerts from `first` (inclusive) to `next` (exclusive) of the message that it is a part of. */
+/** One post, which holds the message's alerts from `first` (inclusive) to `next` (exclusive). */
 export type TextPart = {
   readonly title: string
   readonly text: string
@@ -18,18 +21,18 @@ export type TextPart = {
   readonly alerts: readonly MessageAlert[]
 }
 
-/** Where not everything fits, each alert is shortened so that they fit into about this many messages. */
+/** If the alerts do not fit in one post, they are shortened to fit in about this many. */
 const TARGET_MESSAGES = 2
-/** But never below this: its summary has to stay readable. */
+/** An alert is never shortened below this size, so that its summary stays readable. */
 const MIN_OF_AN_ALERT = 200
-/** A shorter rest of a line says nothing. */
+/** A line is dropped rather than truncated below this size. */
 const MIN_OF_A_LINE = 20
 const GAP = '\n\n'
 
 /**
- * A message as plain text for channels that limit its length, from the alert `from` on: whole alerts in as many messages
- * as it takes, each alert with at least the beginning of its summary. Cut at `next` of an earlier part it goes on as it
- * would have.
+ * Splits a message into plain-text posts for channels with a length limit, starting at the alert with index `from`. An
+ * alert is never split across posts and keeps at least the start of its summary. Resuming at the `next` of an earlier
+ * post yields the same remaining posts.
  */
 export function textParts(message: Message, limits: TextLimits, from = 0): readonly TextPart[] {
   const { size, maxText } = limits
@@ -55,7 +58,7 @@ export function textParts(message: Message, limits: TextLimits, from = 0): reado
   return parts
 }
 
-/** Each alert as one block of lines that has its place in a message. */
+/** Renders each alert as a block of lines that fits in one post. */
 function shortened(message: Message, room: number, size: TextLimits['size']): string[] {
   const blocks = message.alerts.map((alert) => linesOf(alert, message))
   const total = blocks.reduce((sum, lines) => sum + size(lines.join('\n')) + size(GAP), 0)

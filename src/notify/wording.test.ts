@@ -6,17 +6,17 @@ import { alertLines, clock, cut, cutBytes, isAllInTitle, oneLine, plainText, tim
 const TEN_PAST_TWO = Date.UTC(2026, 2, 1, 2, 10)
 
 describe('the time of a message', () => {
-  it('is shown in its zone, and says so where it is UTC', () => {
+  it("a time is shown in the message's zone and marked if it is UTC", () => {
     expect(clock(TEN_PAST_TWO, undefined)).toBe('2026-03-01 02:10 UTC')
     expect(clock(TEN_PAST_TWO, 'Europe/Berlin')).toBe('2026-03-01 03:10')
     expect(clock(TEN_PAST_TWO, 'Mars/Olympus')).toBe('2026-03-01 02:10 UTC')
   })
 
-  it.each([Number.NaN, Number.POSITIVE_INFINITY, -1, 8.64e15])('is unknown for %s', (ms) => {
+  it.each([Number.NaN, Number.POSITIVE_INFINITY, -1, 8.64e15])('the timestamp %s is shown as unknown', (ms) => {
     expect(clock(ms, undefined)).toBe('at an unknown time')
   })
 
-  it('reports from when to when', () => {
+  it('an alert shows when it fired and when it resolved', () => {
     const alert = sampleAlert({ startsMs: TEN_PAST_TWO })
     expect(times(alert, undefined)).toBe('fired 2026-03-01 02:10 UTC')
     expect(times({ ...alert, event: 'reminder' }, undefined)).toBe('fired 2026-03-01 02:10 UTC, still firing')
@@ -28,7 +28,7 @@ describe('the time of a message', () => {
   })
 })
 
-describe('text from outside', () => {
+describe('untrusted text', () => {
   it.each([
     ['a\r\nX-Header: b', 'a X-Header: b'],
     ['\u0000\u0007a\u2028b\u2029', 'a b'],
@@ -36,11 +36,11 @@ describe('text from outside', () => {
     ['  a  ', 'a'],
     ['half \ud83d', 'half \ufffd'],
     ['whole 🔥', 'whole 🔥'],
-  ])('%j is the line %j', (text, line) => {
+  ])('the text %j becomes the line %j', (text, line) => {
     expect(oneLine(text)).toBe(line)
   })
 
-  it('is cut between characters', () => {
+  it('text is truncated at a character boundary', () => {
     expect(cut('abcdef', 6)).toBe('abcdef')
     expect(cut('abcdefg', 6)).toBe('abcde…')
     expect(cut('abcd🔥🔥', 6)).toBe('abcd…')
@@ -55,18 +55,18 @@ describe('text from outside', () => {
   })
 })
 
-describe('a message in words', () => {
+describe('plain text rendering', () => {
   it.each([
     [{ kind: 'alerts', severity: 'critical' }, '🔥 CRITICAL pve3 is down'],
     [{ kind: 'alerts', status: 'resolved' }, '✅ RESOLVED pve3 is down'],
     [{ kind: 'drill' }, '🧪 DRILL pve3 is down'],
     [{ kind: 'test' }, '🧪 TEST pve3 is down'],
     [{ kind: 'digest' }, '🌅 DIGEST pve3 is down'],
-  ] as const)('%j begins with its heading', (own, title) => {
+  ] as const)('the title of the message %j begins with its heading', (own, title) => {
     expect(titleLine(sampleMessage(own))).toBe(title)
   })
 
-  it('says of an alert what, since when, what became of it, and where to read on', () => {
+  it('an alert is rendered with its times, description, timeline and links', () => {
     const alert = sampleAlert({ acknowledgedBy: 'eve\nmallory', folded: 3, link: 'https://example.org/graph' })
     expect(alertLines(alert, sampleMessage())).toEqual([
       'fired 2026-03-01 03:10',
@@ -79,7 +79,7 @@ describe('a message in words', () => {
     ])
   })
 
-  it('does not say a summary twice, and never leaves one out', () => {
+  it('each summary appears exactly once', () => {
     const alone = sampleMessage({ late: 'delivered 3 h late' })
     expect(isAllInTitle(alone)).toBe(true)
     expect(plainText(alone).split('\n')[0]).toBe('delivered 3 h late')

@@ -2,7 +2,7 @@ import type { AlertSeverity } from '../core/alert-catalog/types.ts'
 import { spell } from '../core/phrase.ts'
 import type { Message, MessageAlert } from '../ports/notifier.ts'
 
-/** Marks that every channel can show; the colours are those of rich forms. */
+/** The severity emoji work in every channel. The colours are used only by rich formats. */
 const MARKS: Record<AlertSeverity, string> = { info: 'ℹ️', warning: '⚠️', critical: '🔥', emergency: '🚨' }
 export const COLOURS: Record<AlertSeverity | 'resolved', number> = {
   info: 0x3b_82_f6,
@@ -12,7 +12,7 @@ export const COLOURS: Record<AlertSeverity | 'resolved', number> = {
   resolved: 0x16_a3_4a,
 }
 
-/** What stands before a title: `🔥 CRITICAL`, `✅ RESOLVED`, `🧪 DRILL`. */
+/** Returns the prefix of a title, such as `🔥 CRITICAL`, `✅ RESOLVED` or `🧪 DRILL`. */
 export function heading(of: Pick<Message, 'kind' | 'status' | 'severity'>): string {
   if (of.kind === 'drill') return '🧪 DRILL'
   if (of.kind === 'test') return '🧪 TEST'
@@ -24,15 +24,12 @@ export function mark({ status, severity }: Pick<MessageAlert, 'status' | 'severi
   return status === 'resolved' ? '✅ RESOLVED' : `${MARKS[severity]} ${severity.toUpperCase()}`
 }
 
-/** The title of a message as one line, cut to `max` characters. */
+/** Returns the title of a message as one line of at most `max` characters. */
 export function titleLine(message: Message, max = 250): string {
   return cut(oneLine(`${heading(message)} ${message.title}`), max)
 }
 
-/**
- * One alert as plain lines: what, since when, why, where to read on. No markup: an integration escapes each line for its
- * channel.
- */
+/** Renders an alert's times, description, timeline and links as plain lines. Each channel escapes the lines itself. */
 export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone' | 'createdMs'>): string[] {
   const { timeZone } = message
   const lines = [times(alert, timeZone)]
@@ -47,7 +44,7 @@ export function alertLines(alert: MessageAlert, message: Pick<Message, 'timeZone
   return lines.map(oneLine).filter((line) => line !== '')
 }
 
-/** `fired 02:10, resolved 02:25 (after 15 min)`. */
+/** Formats the times of an alert, for example `fired 02:10, resolved 02:25 (after 15 min)`. */
 export function times(alert: MessageAlert, timeZone: string | undefined): string {
   const { status, startsMs, endsMs } = alert
   if (status === 'notice') return `at ${clock(startsMs, timeZone)}`
@@ -56,31 +53,36 @@ export function times(alert: MessageAlert, timeZone: string | undefined): string
   return `${fired}, resolved ${clock(endsMs, timeZone)} (after ${spell(endsMs - startsMs)})`
 }
 
-/** The whole message as plain text, without its title: what every channel can take. */
+/** Renders the whole message as plain text without its title. Every channel can send this form. */
 export function plainText(message: Message): string {
   const parts: string[] = []
   if (message.late !== undefined) parts.push(oneLine(message.late))
   for (const alert of message.alerts) {
-    // A single alert's summary is the title already.
+    // The summary of a single alert is already in the title.
     const head = message.alerts.length === 1 ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
     parts.push([...head, ...alertLines(alert, message)].join('\n'))
   }
   return parts.join('\n\n')
 }
 
-/** `2026-03-01 02:10` in the zone of the message; with `UTC` where it has none, or one that is not known here. */
+/**
+ * Formats a time as `2026-03-01 02:10` in the given zone. If the zone is missing or unknown, it uses and appends `UTC`.
+ */
 export function clock(ms: number, timeZone: string | undefined): string {
   if (!isMoment(ms)) return 'at an unknown time'
   const format = timeZone === undefined ? undefined : formatFor(timeZone)
   return format?.format(ms) ?? `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 }
 
-/** Whether a year of four digits can be written for it: times come from other machines, and may be wrong. */
+/** Reports whether a timestamp is between 1970 and the year 9999. Times come from other machines and may be wrong. */
 export function isMoment(ms: number): boolean {
   return ms >= 0 && ms < 253_402_300_800_000
 }
 
-/** Making a format takes far longer than using it. Few zones are ever asked for: they come from the configuration. */
+/**
+ * Formatters are cached because they are slow to create. The cache stays small, because zones come from the
+ * configuration.
+ */
 const FORMATS = new Map<string, Intl.DateTimeFormat | undefined>()
 
 function formatFor(timeZone: string): Intl.DateTimeFormat | undefined {
@@ -92,12 +94,14 @@ function makeFormat(timeZone: string): Intl.DateTimeFormat | undefined {
   try {
     return new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'short', timeZone })
   } catch {
-    // A zone that this machine does not know must not keep a message from being sent.
+    // An unknown time zone must not prevent a message from being sent.
     return undefined
   }
 }
 
-/** Text from outside as one line without control characters, direction marks, line separators or half characters. */
+/**
+ * Reduces untrusted text to one line without control characters, direction marks, line separators or lone surrogates.
+ */
 export function oneLine(text: string): string {
   return text
     .toWellFormed()
@@ -106,8 +110,8 @@ export function oneLine(text: string): string {
 }
 
 /**
- * Whether the title of a message says all that the head of its only alert would, also where a channel cuts titles to 150
- * characters.
+ * Reports whether the title already contains the full heading of the only alert, even in a channel that truncates
+ * titles to 150 characters.
  */
 export function isAllInTitle(message: Message): boolean {
   const [only, ...others] = message.alerts
@@ -115,7 +119,7 @@ export function isAllInTitle(message: Message): boolean {
   return oneLine(only.summary) === oneLine(message.title) && titleLine(message).length <= 100
 }
 
-/** At most `max` UTF-16 units, with an ellipsis where something was cut; never half a surrogate pair. */
+/** Truncates the text to `max` UTF-16 code units, ending with an ellipsis. It never splits a surrogate pair. */
 export function cut(text: string, max: number): string {
   if (text.length <= max) return text
   let end = Math.max(0, max - 1)
@@ -124,10 +128,10 @@ export function cut(text: string, max: number): string {
   return `${text.slice(0, end)}…`
 }
 
-/** The same for channels that count bytes of UTF-8. */
+/** Truncates the text to `max` bytes of UTF-8, ending with an ellipsis. */
 export function cutBytes(text: string, max: number): string {
   if (Buffer.byteLength(text) <= max) return text
   const bytes = Buffer.from(text).subarray(0, Math.max(0, max - 3))
-  // A character that was cut through decodes to U+FFFD at the end.
+  // A partial character at the end decodes to U+FFFD.
   return `${bytes.toString('utf8').replace(/\uFFFD+$/, '')}…`
 }

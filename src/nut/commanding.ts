@@ -7,7 +7,7 @@ import type { NutUnit } from './settings.ts'
 const TRACK_EVERY_MS = 500
 const TRACK_LIMIT_MS = 15_000
 
-/** Asks on a connection of its own, which is closed afterwards. */
+/** Runs `ask` on a new connection and closes the connection afterwards. */
 async function asking<T>(
   unit: NutUnit,
   timeoutMs: number,
@@ -27,12 +27,14 @@ export function listCommands(unit: NutUnit, timeoutMs: number): Promise<NutOutco
   })
 }
 
-/** An instant command, followed until the driver has taken it: upsd itself says only that it has passed it on. */
+/**
+ * Runs an instant command and tracks it until the driver accepts it, because upsd only confirms that it forwarded it.
+ */
 export function runCommand(unit: NutUnit, command: string, clock: Clock, timeoutMs: number): Promise<UpsAnswer> {
   return tracked(unit, ['INSTCMD', unit.upsName, command], command, clock, timeoutMs)
 }
 
-/** Sets a variable that can be set, such as `battery.charge.low`, followed in the same way. */
+/** Sets a writable variable such as `battery.charge.low`, and tracks the change until the driver accepts it. */
 export function setVariable(
   unit: NutUnit,
   { variable, value }: { readonly variable: string; readonly value: string },
@@ -43,7 +45,10 @@ export function setVariable(
   return tracked(unit, words, `${variable} = ${value}`, clock, timeoutMs)
 }
 
-/** As its primary: everybody who watches the UPS shuts down now. upsd before 2.8 knows only the older word. */
+/**
+ * Sets forced shutdown as the primary, which shuts down every client of the UPS. Before 2.8, upsd calls that role
+ * MASTER.
+ */
 export async function forceShutdown(unit: NutUnit, timeoutMs: number): Promise<UpsAnswer> {
   const outcome = await asking(unit, timeoutMs, async (connection) => {
     const primary = await connection.ask('PRIMARY', unit.upsName)

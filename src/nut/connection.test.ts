@@ -5,7 +5,7 @@ import { expect, type TestContext, test } from 'vitest'
 import { selfSigned } from '../../test/sockets/certificate.ts'
 import { NutConnection } from './connection.ts'
 
-/** Sends one command to a server whose connections go to `serve`: with `isEncrypted`, after it has agreed to STARTTLS. */
+/** Sends one command to a server that passes its connections to `serve`, after STARTTLS if `isEncrypted` is set. */
 async function command(
   context: TestContext,
   isEncrypted: boolean,
@@ -30,7 +30,7 @@ async function command(
   return opened.ok ? opened.value.ask('INSTCMD', 'pdu', 'outlet.1.load.off') : opened
 }
 
-test('a command that is cancelled is taken back by a reset', async (context) => {
+test('cancelling a command resets the connection', async (context) => {
   const ended = Promise.withResolvers<unknown>()
   await command(context, false, (socket, cancel) =>
     socket.on('data', cancel).on('error', ended.resolve).on('close', ended.resolve),

@@ -14,7 +14,7 @@ type Waiting = {
   readonly end: (outcome: NutOutcome<readonly (readonly string[])[]>) => void
 }
 
-/** One connection to upsd: commands are asked one after the other, each with a deadline. Nothing here throws. */
+/** A connection to upsd. Commands are sent one at a time, each with a deadline. Its methods never throw. */
 export class NutConnection {
   readonly server: string
   readonly #timeoutMs: number
@@ -38,8 +38,8 @@ export class NutConnection {
   }
 
   /**
-   * Connected, encrypted where that is wanted, and with user and password said: upsd reports only later if they are
-   * wrong. It is closed when `signal` aborts.
+   * Connects, starts TLS if configured, and sends the user and password. upsd reports wrong credentials only when they
+   * are used. The connection is closed when `signal` aborts.
    */
   static async open(unit: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<NutOutcome<NutConnection>> {
     const server = serverOf(unit)
@@ -56,13 +56,13 @@ export class NutConnection {
     return this.#ended !== undefined
   }
 
-  /** The words of the one line that is answered; an `ERR` is a failure. */
+  /** Sends a command and returns the words of its one-line response. An `ERR` response is a failure. */
   async ask(...words: readonly string[]): Promise<NutOutcome<readonly string[]>> {
     const outcome = await this.#enqueue(words, false)
     return outcome.ok ? { ok: true, value: outcome.value[0] ?? [] } : outcome
   }
 
-  /** The rows between `BEGIN LIST` and `END LIST`. */
+  /** Sends a LIST command and returns the rows between `BEGIN LIST` and `END LIST`. */
   list(...words: readonly string[]): Promise<NutOutcome<readonly (readonly string[])[]>> {
     return this.#enqueue(['LIST', ...words], true)
   }
@@ -132,7 +132,7 @@ export class NutConnection {
         const refusal = pin.refusal(socket)
         if (refusal !== undefined) return end(failure('tls', `upsd at ${this.server} is not trusted: ${refusal}.`))
         socket.removeAllListeners('error')
-        // What came in plain behind the answer is nobody's word.
+        // Any plaintext that was buffered after the STARTTLS response is unauthenticated and must be discarded.
         this.#lines = new Lines()
         this.#socket = socket
         this.#listen(socket)
@@ -176,7 +176,8 @@ export class NutConnection {
     this.#ended = why
     this.#socket.removeAllListeners('data')
     this.#signal?.removeEventListener('abort', this.#abort)
-    // After a plain close the kernel goes on retransmitting a command, and an OFF could arrive minutes late.
+    // The connection is reset, because after a normal close the kernel retransmits and an OFF could arrive minutes
+    // late.
     if (this.#waiting !== undefined && this.#tcp.readyState === 'open')
       this.#tcp.on('error', () => {}).resetAndDestroy()
     this.#socket.destroy()
@@ -184,7 +185,7 @@ export class NutConnection {
   }
 }
 
-/** A socket, or why there is none. */
+/** Opens a TCP connection. Returns the socket, or the reason for the failure. */
 async function connected({ host, port }: NutUnit, timeoutMs: number, signal?: AbortSignal): Promise<Socket | string> {
   const socket = connect({ host, port, noDelay: true })
   const late = new Error('did not accept the connection in time')

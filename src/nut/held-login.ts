@@ -2,16 +2,16 @@ import type { Clock } from '../ports/clock.ts'
 import { NutConnection } from './connection.ts'
 import type { NutUnit } from './settings.ts'
 
-/** upsd drops a client that says nothing for a minute. */
+/** upsd disconnects a client that is idle for a minute. */
 const SAY_EVERY_MS = 20_000
 const AGAIN_MS = 10_000
 
-/** `refused`: upsd rejects the LOGIN, and why. */
+/** The state of a login. `refused` holds the reason if upsd rejected it. */
 export type LoginState = { readonly held: boolean; readonly refused?: string }
 
 /**
- * A LOGIN in the name of one host, held until it is verified off: the primary waits for it before it cuts the power. A
- * connection of its own, since upsd takes one LOGIN a connection.
+ * Holds a LOGIN on behalf of one host until the host is verified to be off. The primary waits for the logout before it
+ * cuts the power. Each login has its own connection, because upsd allows one LOGIN per connection.
  */
 export class HeldLogin {
   readonly #closing = new AbortController()
@@ -22,12 +22,12 @@ export class HeldLogin {
     this.#running = this.#run(unit, clock, timeoutMs)
   }
 
-  /** As of its last word. */
+  /** The state of the login after the last reply from upsd. */
   get state(): LoginState {
     return this.#state
   }
 
-  /** LOGOUT, and the connection is gone. */
+  /** Logs out and closes the connection. */
   async release(): Promise<void> {
     this.#closing.abort()
     await this.#running
@@ -49,7 +49,7 @@ export class HeldLogin {
   async #hold(connection: NutConnection, { upsName }: NutUnit, clock: Clock): Promise<void> {
     const { signal } = this.#closing
     const login = await connection.ask('LOGIN', upsName)
-    // A connection that broke says nothing of user and password.
+    // A broken connection does not mean that the credentials were rejected.
     if (login.ok) this.#state = { held: true }
     else this.#state = { held: false, ...(connection.closed ? {} : { refused: login.sentence }) }
     while (login.ok && !connection.closed && !signal.aborted) {

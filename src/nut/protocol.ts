@@ -1,10 +1,10 @@
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
 
-/** upsd takes at most 32 words of 512 characters in a line (NUT network protocol, section Basics). */
+/** upsd accepts at most 32 words of 512 characters per line (NUT network protocol, section Basics). */
 const MAX_WORDS = 32
 const MAX_CHARACTERS = 512
 
-/** A command as upsd reads it: what is not a plain word is quoted, `"` and `\` are escaped. */
+/** Formats a command line for upsd. Words with special characters are quoted, and `"` and `\` are escaped. */
 export function lineOf(words: readonly string[]): string {
   return `${words.map(quoted).join(' ')}\n`
 }
@@ -13,7 +13,7 @@ function quoted(word: string): string {
   return /^[\w.@:+-]+$/.test(word) ? word : `"${word.replaceAll(/["\\]/g, '\\$&')}"`
 }
 
-/** The words of an answer; undefined where it is not the protocol's: a quote that does not end, or too much of it. */
+/** Splits a response line into words. Returns undefined if a quote is unterminated or the line exceeds the limits. */
 export function wordsOf(line: string): readonly string[] | undefined {
   const words: string[] = []
   let at = 0
@@ -52,10 +52,10 @@ function quotedWord(line: string, from: number): Word | undefined {
   return undefined
 }
 
-/** Longer than any line of upsd; more is no upsd. */
+/** upsd never sends a line this long, so a longer one comes from a different server. */
 const MAX_LINE_CHARACTERS = 64 * 1024
 
-/** Lines out of chunks that begin and end anywhere. Answers `undefined` for what can be no upsd. */
+/** Splits a stream of chunks into lines. It returns undefined if a line is too long to come from upsd. */
 export class Lines {
   #rest = ''
 
@@ -68,7 +68,7 @@ export class Lines {
   }
 }
 
-/** Why upsd did not do what was asked. `unreachable`, `timeout`, `tls` and `broken` end the connection. */
+/** The reasons why a request to upsd can fail. `unreachable`, `timeout`, `tls` and `broken` close the connection. */
 export type NutFailure =
   | 'unreachable'
   | 'timeout'
@@ -100,7 +100,7 @@ const BY_WORD: Readonly<Record<string, readonly [NutFailure, string]>> = {
   READONLY: ['refused', 'reports that the variable is read-only'],
 }
 
-/** Of `ERR ACCESS-DENIED` and the like. */
+/** Converts an error response such as `ERR ACCESS-DENIED` to a failure. */
 export function errorOf(server: string, words: readonly string[]): NutOutcome<never> {
   const word = words[1] ?? 'UNKNOWN'
   const [code, what] = BY_WORD[word] ?? (['refused', `says ${word.slice(0, 60)}`] as const)

@@ -13,16 +13,16 @@ describe('the status of a UPS', () => {
     ['OB OFF OB', ['OB', 'OFF', 'OB']],
     ['BY LB', ['BYPASS', 'LB']],
     ['OL SOMETHING-NEW', ['OL', 'SOMETHING-NEW']],
-  ])('"%s" is taken as its words', (status, words) => {
+  ])('the status "%s" is split into tokens', (status, words) => {
     expect(read(status)).toMatchObject({ hearing: 'heard', status: words })
   })
 
-  test.each(['', '  ', 'WAIT', 'FSD WAIT'])('"%s" is one that the driver has not reported yet', (status) => {
+  test.each(['', '  ', 'WAIT', 'FSD WAIT'])('the status "%s" means that the driver has not reported yet', (status) => {
     expect(read(status)).toMatchObject({ hearing: 'waiting', status: [] })
   })
 })
 
-describe('a number of a UPS', () => {
+describe('numeric variables', () => {
   test.each([
     ['100', 100],
     ['085.5', 85.5],
@@ -35,7 +35,7 @@ describe('a number of a UPS', () => {
     ['0x10', undefined],
     ['1e9', undefined],
     ['12 apples', undefined],
-  ])('that is a charge of "%s"', (said, percent) => {
+  ])('the battery charge "%s" is interpreted', (said, percent) => {
     expect(read('OL', { 'battery.charge': said }).chargePercent).toBe(percent)
   })
 
@@ -50,7 +50,7 @@ describe('a number of a UPS', () => {
     ['65535', undefined],
     ['00:12:00', undefined],
     ['unknown', undefined],
-  ])('that is a runtime of "%s"', (said, ms) => {
+  ])('the runtime "%s" is interpreted', (said, ms) => {
     expect(read('OL', { 'battery.runtime': said }).runtimeMs).toBe(ms)
   })
 })
@@ -66,11 +66,11 @@ describe('the last self-test', () => {
     'Bad battery pack: replace',
     'UPS Internal Failure',
     'Change Battery',
-  ])('that ended in "%s" failed', (result) => {
+  ])('the self-test result "%s" is a failure', (result) => {
     expect(read('OL', { 'ups.test.result': result }).testFailed).toBe(result)
   })
 
-  test.each(['BT', 'NG', 'WN'])('that an APC calls "%s" failed, in words', (result) => {
+  test.each(['BT', 'NG', 'WN'])('the APC self-test code "%s" is a failure with an explanation', (result) => {
     expect(read('OL', { 'ups.test.result': result }).testFailed).toMatch(new RegExp(`^[a-z].+ \\(${result}\\)$`))
   })
 
@@ -88,12 +88,12 @@ describe('the last self-test', () => {
     'Not supported',
     'Impossible to test',
     '',
-  ])('of which "%s" is reported did not', (result) => {
+  ])('the self-test result "%s" is not a failure', (result) => {
     expect(read('OL', { 'ups.test.result': result }).testFailed).toBeUndefined()
   })
 })
 
-test('an alarm is reported in one line that ends', () => {
+test('a UPS alarm is reported as one line of limited length', () => {
   const alarm = read('ALARM OL', { 'ups.alarm': `Replace\nbattery! ${'x'.repeat(400)}` }).alarm
   expect(alarm).toMatch(/^Replace battery! x+…$/)
   expect(alarm).toHaveLength(200)

@@ -1,7 +1,7 @@
 import type { UpsHearing, UpsReading } from '../core/state/features/ups-site.ts'
 import type { NutFailure } from './protocol.ts'
 
-/** The variables of one UPS by their names, such as `ups.status`. */
+/** The variables of one UPS, keyed by names such as `ups.status`. */
 export type NutVariables = Readonly<Record<string, string>>
 
 const HEARINGS: Readonly<Record<NutFailure, UpsHearing>> = {
@@ -21,11 +21,11 @@ export function hearingOf(code: NutFailure): UpsHearing {
   return HEARINGS[code]
 }
 
-/** `BY` is bypass in one old driver (metasys). */
+/** One old driver (metasys) reports bypass as `BY`. */
 const SAME: Readonly<Record<string, string>> = { BY: 'BYPASS' }
 const MAX_TEXT = 200
 
-/** What the variables of a UPS say. A number that is none is left out. */
+/** Builds a reading from the variables of a UPS. Numbers that cannot be parsed are omitted. */
 export function readingOf(
   base: Pick<UpsReading, 'ups' | 'at' | 'connection'>,
   status: string,
@@ -36,7 +36,7 @@ export function readingOf(
     .split(/\s+/)
     .filter((token) => token !== '' && token !== 'WAIT')
     .map((token) => SAME[token] ?? token)
-  // upsd says WAIT until it has heard the driver; a driver that cannot read its UPS leaves the status empty.
+  // upsd reports WAIT until the driver has connected. A driver that cannot read its UPS leaves the status empty.
   if (tokens.length === 0 || (/\bWAIT\b/i.test(status) && !tokens.includes('OL') && !tokens.includes('OB'))) {
     return { ...base, hearing: 'waiting', status: [], sentence: 'Its driver has not reported a status yet.' }
   }
@@ -63,7 +63,7 @@ export function readingOf(
   }
 }
 
-/** How much of ours one of a unit is; without a unit it is one of NUT's own. */
+/** Conversion factors by unit suffix. A value without a suffix is in NUT's standard unit. */
 type Units = Readonly<Record<string, number>>
 const PERCENT: Units = { '': 1, '%': 1, percent: 1 }
 const WATTS: Units = { '': 1, w: 1, watt: 1, watts: 1, kw: 1_000 }
@@ -87,8 +87,9 @@ const TIME: Units = {
 }
 
 /**
- * Most drivers print a number. Some pass on what the UPS says (masterguard, victronups, adelsystem_cbi), with a unit or
- * with the comma of their locale; below 0, `N/A` and the like is a number that the UPS does not have.
+ * Parses a numeric variable. Most drivers print a plain number, but some (masterguard, victronups, adelsystem_cbi) pass
+ * on the UPS's text with a unit or a decimal comma. A negative value or text such as `N/A` means that it is
+ * unavailable.
  */
 function amount(said: string | undefined, units: Units): number | undefined {
   const [, number = '', unit = ''] = /^\s*\+?(\d+(?:[.,]\d+)?)\s*([a-z%]*)\.?\s*$/i.exec(said ?? '') ?? []
@@ -96,7 +97,7 @@ function amount(said: string | undefined, units: Units): number | undefined {
   return number === '' || factor === undefined ? undefined : Number(number.replace(',', '.')) * factor
 }
 
-/** As much as fits into the two bytes of a UPS is what some say below a load that they can reckon with. */
+/** Some UPSes report a runtime of 65,535 s, the 16-bit maximum, if the load is too low for an estimate. */
 const ENDLESS_MS = 65_535_000
 
 function runtime(said: string | undefined): number | undefined {
@@ -104,10 +105,7 @@ function runtime(said: string | undefined): number | undefined {
   return ms === undefined || ms >= ENDLESS_MS ? undefined : Math.round(ms)
 }
 
-/**
- * An APC's own two letters, which apcsmart and apcupsd-ups pass on: insufficient battery capacity, too much load, a
- * warning.
- */
+/** APC's two-letter self-test results, which the apcsmart and apcupsd-ups drivers pass on unchanged. */
 const APC_FAILURES: Readonly<Record<string, string>> = {
   BT: 'insufficient battery capacity (BT)',
   NG: 'failed, perhaps by overload (NG)',
@@ -115,8 +113,9 @@ const APC_FAILURES: Readonly<Record<string, string>> = {
 }
 
 /**
- * The words differ by driver (`Done and error`, `Battery failed`, `FAIL`, `Bad battery pack: replace`, `Change Battery`,
- * `Failed;Source: Internal`); that it was not made, is under way or was given up is no failure.
+ * Returns the self-test result if it is a failure. The wording depends on the driver (`Done and error`, `Battery
+ * failed`, `FAIL`, `Bad battery pack: replace`, `Change Battery`, `Failed;Source: Internal`). A test that was not run,
+ * is in progress or was aborted is not a failure.
  */
 function failedTest(said = ''): string | undefined {
   const ofApc = APC_FAILURES[said.trim()]

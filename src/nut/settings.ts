@@ -1,25 +1,25 @@
 import type { Pinning } from '../tls/pinning.ts'
 
-/** One UPS, as upsd serves it. */
+/** The connection settings for one UPS that upsd serves. */
 export type NutUnit = {
-  /** Our name for it. */
+  /** The name of the UPS in the watchdog's configuration. */
   readonly name: string
   readonly host: string
   readonly port: number
-  /** Its name at upsd. */
+  /** The name of the UPS in upsd. */
   readonly upsName: string
   readonly username?: string
-  /** Throws where it cannot be read. */
+  /** The password. `reveal` throws if it cannot be read. */
   readonly password?: { reveal(): string }
-  /** Set: nothing is said before STARTTLS has succeeded, by this way of checking the certificate. */
+  /** How to verify the certificate. If this is set, nothing is sent until STARTTLS has succeeded. */
   readonly tls?: Pinning
 }
 
 export type NutSettings = {
   readonly units: readonly NutUnit[]
-  /** Between two looks at the status. */
+  /** The interval between status polls. */
   readonly pollMs: number
-  /** Longest wait for one answer. */
+  /** The timeout for one response. */
   readonly timeoutMs: number
 }
 

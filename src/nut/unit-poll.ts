@@ -6,23 +6,23 @@ import type { NutOutcome } from './protocol.ts'
 import { hearingOf, type NutVariables, readingOf } from './reading.ts'
 import type { NutUnit } from './settings.ts'
 
-/** All variables are read this often, and at once when the status changes. */
+/** All variables are read at this interval, and immediately when the status changes. */
 const ALL_EVERY_MS = 10_000
 const FIRST_AGAIN_MS = 1_000
 const LAST_AGAIN_MS = 15_000
 
 export type PollParts = {
   readonly clock: Clock
-  /** 0 to 1, so that two of us do not come back at the same moment. */
+  /** Returns a number from 0 to 1. It adds jitter so that two watchdogs do not reconnect at the same moment. */
   readonly random: () => number
   readonly timeoutMs: number
-  /** Counts the connections of the process. */
+  /** Returns the next connection number, which is unique within the process. */
   readonly nextConnection: () => number
 }
 
 /**
- * One UPS on a connection of its own: the status every time, everything now and then. Two UPSes of one upsd share none,
- * since each has its own pinned certificate and login, and what was checked for one says nothing of the other.
+ * Polls one UPS. It reads the status on every poll and all variables less often. Two UPSes on the same upsd do not
+ * share a connection, because each has its own pinned certificate and login.
  */
 export class UnitPoll {
   readonly unit: NutUnit
@@ -45,7 +45,7 @@ export class UnitPoll {
     return this.#variables
   }
 
-  /** One look. A server that has just failed is left alone for a while, and the UPS is unreachable meanwhile. */
+  /** Polls the UPS once. After a connection failure it backs off, and reports the last failure in the meantime. */
   async look(): Promise<UpsReading> {
     const connection = await this.#connected()
     if (!connection.ok) return this.#failedReading(connection)

@@ -8,7 +8,7 @@ import { UnitPoll } from './unit-poll.ts'
 
 export type NutParts = { readonly clock: Clock; readonly random: () => number }
 
-/** Watches UPSes by the protocol of NUT. */
+/** Monitors UPSes over the NUT network protocol. */
 export function watchNut(settings: NutSettings, parts: NutParts): UpsWatch {
   return new NutWatch(settings, parts)
 }
@@ -50,7 +50,7 @@ class NutWatch implements UpsWatch {
   hold(ups: string, host: string): void {
     const unit = this.#unit(ups)
     const key = `${ups}/${host}`
-    // Without a user upsd takes no LOGIN.
+    // upsd does not accept a LOGIN without a user.
     if (unit?.username === undefined || this.#held.has(key) || this.#closing.signal.aborted) return
     this.#held.set(key, new HeldLogin(unit, this.#parts.clock, this.#settings.timeoutMs))
   }
@@ -116,7 +116,7 @@ class NutWatch implements UpsWatch {
     }
   }
 
-  /** A wrong password is seen here first: what only reads needs none. */
+  /** Adds any login rejection to a reading. Polling needs no password, so a wrong one shows up only in a login. */
   #withLogin(reading: UpsReading): UpsReading {
     const own = [...this.#held].filter(([key]) => key.startsWith(`${reading.ups}/`))
     const loginRefused = own.map(([, login]) => login.state.refused).find((sentence) => sentence !== undefined)

@@ -13,7 +13,9 @@ export function basicAuthorization(username: string, password: string): string {
   return `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`
 }
 
-/** One request to a device; any status is an answer. Only a call that switches can have landed. */
+/**
+ * Sends one request to a device and returns the response with any status. Only a switching call can have taken effect.
+ */
 export async function httpRequest(request: HttpCall, call: Call): Promise<Outcome<HttpAnswer>> {
   const answer = await httpCall({ ...request, ...call })
   if (answer.ok) return { ok: true, value: answer }
@@ -21,15 +23,15 @@ export async function httpRequest(request: HttpCall, call: Call): Promise<Outcom
   return failed(code, answer.sentence, answer.mayHaveArrived && call.mayLeave !== undefined)
 }
 
-/** Returns the port to which an answer redirects, or undefined if it is not a redirect to HTTPS. */
+/** Returns the port that a response redirects to, or undefined if it is not a redirect to HTTPS. */
 export function httpsPortOf({ status, headers }: HttpAnswer): number | undefined {
   const target = status >= 300 && status < 400 ? URL.parse(String(headers.location)) : null
   return target?.protocol === 'https:' ? Number(target.port || 443) : undefined
 }
 
 /**
- * The JSON of a 2xx answer in the given shape. `loginRefused` is the clause for a 401 or 403. The body of a failure is
- * never quoted: it may repeat the request, and with it a secret.
+ * Parses a 2xx response as JSON of the given shape. `loginRefused` is the error text for a 401 or 403. The body of an
+ * error response is never quoted, because it may echo a secret from the request.
  */
 export function jsonOf<T>(
   answer: Outcome<HttpAnswer>,

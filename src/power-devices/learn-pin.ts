@@ -6,7 +6,10 @@ import { failed } from './verified-device.ts'
 
 const CONNECT_WITHIN_MS = 15_000
 
-/** Trust on first use. A certificate that a known authority has signed is not pinned, so that it can be renewed. */
+/**
+ * Returns the fingerprint to pin on first use. A certificate from a known authority is not pinned, so that it can be
+ * renewed.
+ */
 export async function learnPin(host: string, port: number): Promise<Outcome<{ fingerprint: string } | undefined>> {
   let socket: TLSSocket | undefined
   try {

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto'
 
-/** A refusal may be a hiccup of the device, and an ON may be waiting. */
+/** The first few logins are not delayed, because a rejection may be a glitch and an ON may be waiting. */
 const MAX_QUICK_LOGINS = 3
 const FIRST_PAUSE_MS = 60_000
 const MAX_PAUSE_MS = 900_000
 
 /**
- * Spaces out logins with credentials that a device has refused. Devices lock an account after a number of them, for its
- * owner and for the corrected password, too. Other credentials are tried at once.
+ * Delays logins with credentials that a device has rejected. After too many failures, devices lock the account even for
+ * its owner and for the correct password. Changed credentials are tried immediately.
  */
 export class LoginPause {
   readonly #monoMs: () => number
@@ -17,7 +17,7 @@ export class LoginPause {
     this.#monoMs = monoMs
   }
 
-  /** Why these credentials are not tried now; undefined where they may be. */
+  /** Returns why these credentials must not be tried now, or undefined if they may be. */
   holds(credentials: string): string | undefined {
     const refused = this.#refused
     if (refused?.digest !== hash('sha256', credentials) || refused.count < MAX_QUICK_LOGINS) return undefined

@@ -2,7 +2,7 @@ import type { FoundDevice, Outcome, SearchedNetwork } from '../ports/power-devic
 import { searchByUdp } from './udp-search.ts'
 import { deviceText } from './verified-device.ts'
 
-/** One instance of a DNS-SD service. Its texts are safe to print. */
+/** One instance of a DNS-SD service. Its strings are sanitized and safe to print. */
 export type Announcement = {
   readonly instance: string
   readonly address: string
@@ -15,8 +15,8 @@ const HEADER_BYTES = 12
 const MAX_NAME_PARTS = 128
 
 /**
- * Asks for the instances of `service`, such as `_http._tcp.local`, and lists those that `recognise` knows. The question
- * does not come from port 5353, so responders answer by unicast (RFC 6762, 6.7) and a local Avahi is not in the way.
+ * Queries for instances of `service`, such as `_http._tcp.local`, and returns those that `recognise` accepts. The query
+ * is not sent from port 5353, so responders reply by unicast (RFC 6762, 6.7) and a local Avahi does not interfere.
  */
 export function searchMdns(
   { bindAddress, mdns, waitMs }: SearchedNetwork,
@@ -44,7 +44,7 @@ function question(service: string): Buffer {
   return Buffer.concat([header, ...labels, Buffer.from([0, 0, TYPE.ptr, 0, 1])])
 }
 
-/** A damaged datagram announces nothing. */
+/** Parses the service instances in a response. A malformed datagram yields none. */
 export function readAnnouncements(datagram: Buffer, service: string, sender: string): Announcement[] {
   try {
     const records = readRecords(datagram)
@@ -57,7 +57,7 @@ export function readAnnouncements(datagram: Buffer, service: string, sender: str
       const addresses = own.filter(({ data }) => data.length === 4).map(({ data }) => data.join('.'))
       return {
         instance: deviceText(name.slice(0, -service.length - 1)) ?? '',
-        // Behind a reflector the sender is the router.
+        // The announced address is preferred, because behind an mDNS reflector the sender is the router.
         address: addresses.includes(sender) ? sender : (addresses[0] ?? sender),
         port: srv?.data.readUInt16BE(4),
         txt: new Map(all(TYPE.txt, name).flatMap(({ data }) => readTexts(data))),
@@ -71,7 +71,7 @@ export function readAnnouncements(datagram: Buffer, service: string, sender: str
 
 type ResourceRecord = { readonly name: string; readonly type: number; readonly at: number; readonly data: Buffer }
 
-/** RFC 1035, 4.1. Reading past the end throws `RangeError`. */
+/** Parses the resource records (RFC 1035, 4.1). It throws `RangeError` if the datagram is truncated. */
 function readRecords(datagram: Buffer): ResourceRecord[] {
   let at = HEADER_BYTES
   for (let left = datagram.readUInt16BE(4); left > 0; left -= 1) at = readName(datagram, at).end + 4

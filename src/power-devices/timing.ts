@@ -1,9 +1,9 @@
 import { duration } from '../config/values.ts'
 
-/** Milliseconds. */
+/** The timeouts of a device, in milliseconds. */
 export type Timing = { readonly timeout: number; readonly verifyWithin: number }
 
-/** The keys that every driver built on `VerifiedDevice` has, with its own defaults. */
+/** Returns the timing settings that all drivers based on `VerifiedDevice` share, with the given defaults. */
 export const timingKeys = (timeout = '5s', verifyWithin = '5s') => ({
   timeout: duration(100, 120_000).prefault(timeout).describe('How long to wait for each answer.'),
   verifyWithin: duration(0, 300_000)
@@ -11,10 +11,10 @@ export const timingKeys = (timeout = '5s', verifyWithin = '5s') => ({
     .describe('How long after OFF or ON the outlet is read again until it reports the wanted state.'),
 })
 
-/** No call lasts longer: a reading with its retry, the command, and reading back. */
+/** Returns the maximum duration of a call: a reading with one retry, the command, and reading back. */
 export const callBudgetMs = ({ timeout, verifyWithin }: Timing): number => 4 * timeout + verifyWithin
 
-/** What an aborted call still needs to end, and a busy event loop to notice. */
+/** The extra time for an aborted call to finish and for a busy event loop to notice. */
 const MARGIN_MS = 1000
 
 export const slowestCommandMs = (timing: Timing): number => callBudgetMs(timing) + MARGIN_MS

@@ -2,25 +2,25 @@ import { createSocket, type RemoteInfo } from 'node:dgram'
 import type { Outcome } from '../ports/power-device.ts'
 import { failed } from './verified-device.ts'
 
-/** Datagrams get lost: the questions are asked at these fractions of the wait. */
+/** Datagrams can be lost, so the queries are sent at each of these fractions of the waiting time. */
 const ROUNDS = [0, 1 / 6, 1 / 3]
 const MAX_FOUND = 1024
 
 export type UdpSearch<Found> = {
-  /** For the error message, such as `Kasa devices`. */
+  /** The name of the search target in error messages, such as `Kasa devices`. */
   readonly what: string
-  /** Source address, which also chooses the interface. */
+  /** The source address, which also selects the interface. */
   readonly bindAddress?: string
-  /** A broadcast or multicast address, or that of one device. */
+  /** The destination, which is a broadcast or multicast address or the address of one device. */
   readonly address: string
   readonly questions: readonly { readonly port: number; readonly datagram: Uint8Array }[]
   readonly waitMs: number
   readonly signal?: AbortSignal
-  /** The devices that an answer announces. `before` is what was found at the sender's address so far. */
+  /** Parses the devices in a response. `before` is the device already found at the sender's address, if any. */
   read(datagram: Buffer, from: RemoteInfo, before: Found | undefined): readonly Found[]
 }
 
-/** Asks a network, and lists the devices that have answered within `waitMs`, one for each address. */
+/** Searches a network and returns the devices that respond within `waitMs`, one per address. */
 export async function searchByUdp<Found extends { readonly address: string }>(
   search: UdpSearch<Found>,
 ): Promise<Outcome<readonly Found[]>> {

@@ -13,24 +13,29 @@ import {
 } from '../ports/power-device.ts'
 import { callBudgetMs, type Timing } from './timing.ts'
 
-/** `mayLeave` is set for a message that switches: ask it right before the first byte is written. */
+/**
+ * The context of one call. `mayLeave` is set for switch commands and must be checked just before the first byte is
+ * written.
+ */
 export type Call = { readonly signal: AbortSignal; readonly mayLeave?: () => boolean }
 
 export type SwitchCommand = {
   readonly outlet: string
   readonly state: 'on' | 'off'
-  /** Only with an OFF, and only after `arm` has succeeded: the device turns the outlet on again after this. */
+  /**
+   * The delay after which the device turns the outlet back on. It is set only for an OFF, after `arm` has succeeded.
+   */
   readonly onAfterSeconds?: number
 }
 
 /**
- * The messages of one kind of device. The sentence of a failure is a clause, such as `it refuses the password`.
- * `SecretMissing` may be thrown.
+ * The protocol of one kind of device. A failure's message is a clause, such as `it refuses the password`. Methods may
+ * throw `SecretMissing`.
  */
 export interface DeviceProtocol {
-  /** Asks the device itself, never a cache. Where `outlet` is given, the others may be left out. */
+  /** Reads from the device itself, never from a cache. If `outlet` is given, the other outlets may be omitted. */
   look(call: Call, outlet?: string): Promise<Outcome<DeviceIdentity>>
-  /** Sends the command once. Success is only an acknowledgement. */
+  /** Sends the command once. A success means only that the device acknowledged it. */
   switch(command: SwitchCommand, call: Call): Promise<Outcome<void>>
   arm?(outlet: string, seconds: number, call: Call): Promise<Outcome<void>>
   disarm?(outlet: string, call: Call): Promise<Outcome<void>>
@@ -40,14 +45,19 @@ export interface DeviceProtocol {
 export type DeviceFacts = {
   readonly name: string
   readonly driver: string
-  /** For error messages; holds no secret. */
+  /** The address to show in error messages. It must not contain a secret. */
   readonly address: string
   readonly timing: Timing
-  /** Default true. */
+  /** Whether a reading lists all outlets. The default is true. */
   readonly listsAll?: boolean
-  /** A reading could use up the time in which an OFF must leave: the OFF then relies on the `identify` before it. */
+  /**
+   * Whether a reading could use up the deadline for sending an OFF. If so, the OFF relies on the preceding `identify`.
+   */
   readonly readsSlowly?: boolean
-  /** An agent switches. It must start in time, and then runs until its own timeout or a sign of life ends it. */
+  /**
+   * Whether an agent does the switching. It must start before the deadline, and then runs until it times out or the
+   * host responds.
+   */
   readonly switchesSlowly?: boolean
 }
 
@@ -61,15 +71,15 @@ const MAX_TEXT_CHARACTERS = 128
 const READ_BACK_PAUSE_MS = 400
 const NO_TIMER = failed('not-supported', 'it has no timer of its own')
 
-/** Text from a device as one short line; undefined where it is empty or not text. */
+/** Sanitizes text from a device into one short line. Returns undefined if the value is empty or not a string. */
 export function deviceText(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
   return tame(value.trim().slice(0, MAX_TEXT_CHARACTERS)) || undefined
 }
 
 /**
- * Makes a power device of a protocol: it checks who answers before it switches, keeps an OFF to its deadline, reads back,
- * and ends every call within `callBudgetMs`.
+ * Implements a power device on top of a protocol. It verifies the device's identity before switching, enforces the
+ * deadline of an OFF, reads the state back, and ends every call within `callBudgetMs`.
  */
 export class VerifiedDevice implements PowerDevice {
   readonly name: string
@@ -78,7 +88,7 @@ export class VerifiedDevice implements PowerDevice {
   readonly #facts: DeviceFacts
   readonly #protocol: DeviceProtocol
   readonly #calls = new Set<AbortController>()
-  /** Who answered the last `identify`, which the core has compared with its pin. */
+  /** The device ID from the last `identify`, which the core has checked against its pin. */
   #deviceId: string | undefined
 
   constructor(facts: DeviceFacts, protocol: DeviceProtocol) {
@@ -112,7 +122,7 @@ export class VerifiedDevice implements PowerDevice {
     onAfterSeconds?: number,
   ): Promise<Outcome<OutletReading>> {
     const command = { outlet, state: 'off', onAfterSeconds } as const
-    // The clock is asked, too: a process that stood still goes on before its timers do.
+    // The clock is checked too, because a process that was suspended can resume before its timers fire.
     const endMs = performance.now() + withinMs
     const mayLeave = () => performance.now() < endMs
     return this.#call(`turning ${named(outlet)} off`, signal, async (call) => {
@@ -151,7 +161,9 @@ export class VerifiedDevice implements PowerDevice {
     await this.#protocol.close?.()
   }
 
-  /** Wi-Fi loses a connection now and then, so a reading gets a second try. Commands are repeated by the core alone. */
+  /**
+   * Reads the device and retries once, because Wi-Fi occasionally drops a connection. Only the core retries commands.
+   */
   async #look(call: Call, outlet?: string): Promise<Outcome<DeviceIdentity>> {
     const seen = await this.#protocol.look(call, outlet)
     const isLost = !seen.ok && (seen.error.code === 'unreachable' || seen.error.code === 'timeout')
@@ -186,13 +198,13 @@ export class VerifiedDevice implements PowerDevice {
   async #readBack({ outlet, state }: SwitchCommand, call: Call): Promise<Outcome<OutletReading>> {
     const endMs = performance.now() + this.#facts.timing.verifyWithin
     for (;;) {
-      // The last reading begins after the time is up: behind a hub, only that one may be known to be fresh.
+      // The last reading starts after the deadline, because behind a hub only that reading may be known to be fresh.
       const isLast = performance.now() >= endMs
       const read = await this.#read(outlet, call)
       if (!read.ok) {
         return failed(read.error.code, `it acknowledged, but reading back failed: ${read.error.sentence}`, true)
       }
-      // Without watts: a meter lags behind its relay.
+      // The watts are omitted because a meter lags behind its relay.
       if (read.value.state === state) return { ok: true, value: { ...read.value, watts: undefined } }
       if (isLast) {
         return failed(
@@ -201,7 +213,7 @@ export class VerifiedDevice implements PowerDevice {
           true,
         )
       }
-      // The next reading reports an abort.
+      // If the signal aborts during the pause, the next reading reports it.
       await sleep(READ_BACK_PAUSE_MS, undefined, { signal: call.signal }).catch(() => {})
     }
   }
@@ -213,7 +225,7 @@ export class VerifiedDevice implements PowerDevice {
     return deviceFailure({ ...outcome.error, sentence })
   }
 
-  /** Runs `work` with a signal that aborts with `signal`, with `close`, or after `ms`. */
+  /** Runs `work` with a signal that aborts when `signal` does, when the device is closed, or after `ms`. */
   async #within<T>(ms: number, signal: AbortSignal, work: (call: Call) => Promise<Outcome<T>>): Promise<Outcome<T>> {
     if (signal.aborted) return failed('aborted', 'the call was cancelled')
     const call = new AbortController()
@@ -227,7 +239,7 @@ export class VerifiedDevice implements PowerDevice {
       return failed('timeout', `no result within ${formatDuration(ms)}`, outcome.error.mayHaveLanded)
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
-      // The secret may have gone between a command and its read-back.
+      // The secret may have disappeared between a command and its read-back, so the command may have taken effect.
       return failed('credentials-refused', error.message, true)
     } finally {
       clearTimeout(timer)

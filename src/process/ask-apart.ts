@@ -6,8 +6,8 @@ import type { Result } from '../core/result.ts'
 export type Bounds = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
 
 /**
- * Puts one question to a program of ours that calls `answerApart`. No round waits for it, and its memory is given back.
- * The sentence of a failure has no subject: "took longer than 60 s".
+ * Sends one request to a subprocess that calls `answerApart`, so that the work does not block probing and its memory is
+ * freed afterwards. A failure's message has no subject, as in "took longer than 60 s".
  */
 export function askApart<Answer>(program: URL, question: object, bounds: Bounds): Promise<Result<{ answer: Answer }>> {
   const { promise, resolve } = Promise.withResolvers<Result<{ answer: Answer }>>()
@@ -30,13 +30,13 @@ export function askApart<Answer>(program: URL, question: object, bounds: Bounds)
   })
 }
 
-/** The other end of `askApart`. */
+/** Handles the request from `askApart` in the subprocess. */
 export function answerApart<Question>(answer: (question: Question) => unknown): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
     writeFileSync('/proc/self/oom_score_adj', '900')
   } catch {
-    // Giving way to the watchdog when CPU or memory runs short is not possible everywhere.
+    // Lowering the CPU priority and raising the OOM score are best effort, because not every system allows them.
   }
   process.on('disconnect', () => process.exit())
   process.on('message', async (question: Question) => process.send?.(await answer(question)))

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { secretWords } from './configured-words.ts'
 import { withoutSecrets } from './last-words.ts'
 
-describe('what a program repeats of its arguments shows no password', () => {
+describe('redacting echoed arguments', () => {
   test.each([
     [['--password', 'hunter2'], 'login with *** refused'],
     [['--password=hunter2'], 'login with *** refused'],
@@ -14,11 +14,11 @@ describe('what a program repeats of its arguments shows no password', () => {
     [['-c', `sleep 1; outlet --password 'hunter2' "$0"`], 'login with *** refused'],
     [['-c', 'exec outlet "--password=hunter2"'], 'login with *** refused'],
     [['-c', 'echo hunter2|outlet'], 'login with *** refused'],
-  ])('of %j', (args, shown) => {
+  ])('a password in the arguments %j is redacted', (args, shown) => {
     expect(withoutSecrets('login with hunter2 refused', secretWords(args))).toBe(shown)
   })
 
-  test('and names the programs, options and addresses of a script', () => {
+  test('the programs, options and addresses of a script are not redacted', () => {
     const secrets = secretWords(['-c', 'curl --fail -u me:hunter2 10.0.0.5:8080 || snmpset -v2c 10.0.0.6'])
     const said = 'curl: (7) --fail: 10.0.0.5:8080 refused; snmpset: 10.0.0.6 refused'
     expect(withoutSecrets(said, secrets)).toBe(said)

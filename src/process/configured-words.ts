@@ -2,21 +2,23 @@ import { scryptSync } from 'node:crypto'
 import { basename } from 'node:path'
 
 /**
- * What people may see of a command that they have configured. Its words may hold a password, so nobody is shown them:
- * ids are in the open API, the log, events and the state.
+ * This file decides which parts of a configured command may be shown. Its arguments may contain a password, and device
+ * IDs appear in the unauthenticated API, the log, events and the state.
  */
 
-/** Costs a guess some milliseconds, so that a short password in the words is not found by trying. */
+/** Each hash takes a few milliseconds, which slows down brute-forcing a short password in the arguments. */
 const COST = { N: 4096, r: 8, p: 1 } as const
 const SALT = 'proxmox-watchdog: the words of a command'
 
-/** The same for the same words: a hash of them and the program's name, such as `9f3ac1d2 (outlet)`. */
+/**
+ * Returns a stable ID for a command, made of a hash of its arguments and the program name, such as `9f3ac1d2 (outlet)`.
+ */
 export function commandIdentity(words: readonly string[]): string {
   const hash = scryptSync(JSON.stringify(words), SALT, 4, COST).toString('hex')
   return `${hash} (${basename(words[0] ?? '')})`
 }
 
-/** An address without the login before it and the tokens behind it: `admin:pw@10.0.0.5/x?key=1` is `10.0.0.5/x`. */
+/** Removes the credentials and the query from an address, so that `admin:pw@10.0.0.5/x?key=1` becomes `10.0.0.5/x`. */
 export function publicAddress(address: string): string {
   return address.replace(/[?#].*$/s, '').replace(/^([a-z][a-z0-9+.-]*:\/\/)?.*@/is, '$1')
 }
@@ -24,7 +26,7 @@ export function publicAddress(address: string): string {
 const PUBLIC = /^(?:on|off|status|identify|true|false|\d{1,5}|\/[^?@=]*|[\w-]+(?:\.[\w-]+)+(?::\d+)?)$/i
 const MIN_SECRET = 4
 
-/** The parts of a command's arguments that a program may repeat in what it prints, and nobody is to read there. */
+/** Returns the parts of a command's arguments that may be secret and must be redacted from the program's output. */
 export function secretWords(args: readonly string[]): string[] {
   const values = args.flatMap((word) => [
     ...valuesOf(word),
@@ -37,7 +39,7 @@ function valuesOf(word: string): string[] {
   const value = word.startsWith('-') ? ofOption(word) : word
   if (value === undefined) return []
   const parts = /^[a-z][a-z0-9+.-]*:\/\/|[@?]/i.test(value) ? loginAndTokens(value) : []
-  // `--user me:password`
+  // The parts after `=` and `:` are included too, as in `--user me:password`.
   return [
     value,
     ...parts,
@@ -46,15 +48,15 @@ function valuesOf(word: string): string[] {
   ]
 }
 
-/** Of `--password=x`, and of `-px`, unless that may be an option of several letters. */
+/** Returns the value of `--password=x` or `-px`, unless the latter could be a multi-letter option. */
 function ofOption(word: string): string | undefined {
   return /=(.*)$/s.exec(word)?.[1] ?? /^-[a-z](?=.*[^a-z-])(.+)$/is.exec(word)?.[1]
 }
 
-/** A word of a script that stands in an argument (`sh -c 'curl -u me:password ...'`), with its quotes. */
+/** Matches one word, with its quotes, of a script passed as an argument (`sh -c 'curl -u me:password ...'`). */
 const SCRIPT_WORD = /(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\;|&()<>])+/gs
 
-/** The words of such a script without the programs that it calls. */
+/** Returns the unquoted words of an inline script, except for the names of the programs that it runs. */
 function inScript(script: string): string[] {
   const words = [...script.matchAll(SCRIPT_WORD)].filter(({ index, 0: word }) => {
     return /^\w+=/.test(word) || !/(?:^|[;|&(\n])\s*$/.test(script.slice(0, index))
@@ -69,14 +71,14 @@ function loginAndTokens(address: string): string[] {
 }
 
 /**
- * Ids as they were until version 0.1: `command ["/usr/local/bin/outlet","--password","hunter2"]`. What a sentence cut
- * short has left of one is dropped with all that follows it.
+ * Matches the device IDs used until version 0.1, such as `command ["/usr/local/bin/outlet","--password","hunter2"]`. If
+ * such an ID was truncated, it is removed together with all the text after it.
  */
 const WHOLE = /command (\["(?:[^"\\]|\\.)*"(?:,"(?:[^"\\]|\\.)*")*\])/g
 const BEGUN = /command \[(?:\\*"|&quot;|&#34;)[\s\S]*$/
 const FENCE = /\bfence_\w+(?: \w+=\S+)*/g
 
-/** A text of an earlier version with the ids that this one gives. */
+/** Replaces the device IDs in a text from an earlier version with the current ones, which contain no secrets. */
 export function withoutConfiguredWords(text: string): string {
   return text
     .replace(WHOLE, (_, words: string) => commandIdentity(JSON.parse(words)))

@@ -13,19 +13,19 @@ const said = (stdout: string, stderr: string, more: Partial<ChildOutcome> = {}):
   ...more,
 })
 
-describe('last words', () => {
-  test('are the last line of stderr, else of stdout, else none', () => {
+describe('the last line of output', () => {
+  test('the last line comes from stderr, else from stdout, and is otherwise empty', () => {
     expect(lastWords(said('out\n', 'first\nlast\n\n'), [])).toBe('last')
     expect(lastWords(said('out\n\n', ' \n'), [])).toBe('out')
     expect(lastWords(said('', ''), [])).toBe('')
   })
 
-  test('hold no terminal escapes and are not long', () => {
+  test('the last line has no terminal escapes and a limited length', () => {
     expect(lastWords(said('', '\u001b[31mred\u001b[0m\tx\n'), [])).toBe('[31mred [0m x')
     expect(lastWords(said('', 'x'.repeat(10_000)), []).length).toBeLessThan(250)
   })
 
-  test('of a program that was cut short leave out the unfinished line, which may hold half a secret', () => {
+  test('the unfinished line of truncated output is omitted, because it may hold half a secret', () => {
     expect(lastWords(said('', 'whole\npassword hunt', { truncated: true }), ['hunter2'])).toBe('whole')
   })
 
@@ -38,13 +38,13 @@ describe('last words', () => {
     ['in Python', 'a\\b', `'a\\\\b'`],
     ['in base64', 'hunter2', 'Basic aHVudGVyMg=='],
     ['one line of several', 'one\ntwo', 'saw two'],
-  ])('hold no secret %s', (_, secret, text) => {
+  ])('a secret is redacted %s', (_, secret, text) => {
     const clean = withoutSecrets(text, [secret, 'other'])
     expect(clean).toContain('***')
     expect(clean).not.toMatch(/hunter2|aHVud|a.{0,6}b/)
   })
 
-  test('a secret that begins with another is hidden whole', () => {
+  test('a secret that starts with another secret is redacted entirely', () => {
     expect(withoutSecrets('x hunter2345 y', ['hunter2', 'hunter2345'])).toBe('x *** y')
   })
 })

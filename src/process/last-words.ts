@@ -3,9 +3,9 @@ import type { ChildOutcome } from './run-child.ts'
 const MAX_SHOWN = 240
 
 /**
- * What a program said of its failure, as one line for people: the line that `choose` picks of its stdout and then its
- * stderr, by default the last. No secret is in it, in none of the spellings that programs are known to use, and no
- * control character. Empty where it said nothing.
+ * Returns one line of a failed program's output for an error message, or an empty string if it printed nothing.
+ * `choose` picks from the lines of stdout followed by stderr, and takes the last by default. Control characters are
+ * removed, and secrets are redacted in all known encodings.
  */
 export function lastWords(
   outcome: ChildOutcome,
@@ -22,12 +22,14 @@ export function lastWords(
 }
 
 export function withoutSecrets(text: string, secrets: readonly string[]): string {
-  // The longest spelling first, so that no part of it is left behind when a shorter one is replaced.
+  // The longest encoding is replaced first, so that replacing a shorter one does not leave part of it behind.
   const spellings = secrets.flatMap(spellingsOf).sort((a, b) => b.length - a.length)
   return spellings.reduce((rest, spelling) => rest.replaceAll(spelling, '***'), text)
 }
 
-/** Of output that was cut short not the last, unfinished line: the first half of a secret is not found by its whole. */
+/**
+ * Splits output into lines. It drops the last line of truncated output, because a partial secret would not be redacted.
+ */
 function wholeLines(text: string, cut: boolean): string[] {
   return text.split('\n').slice(0, cut ? -1 : undefined)
 }
@@ -46,7 +48,7 @@ function spellingsOf(secret: string): string[] {
     inJson,
     inXml,
     encodeURIComponent(secret.toWellFormed()),
-    // As Python prints a text, and as its shlex.quote puts one into a command line.
+    // These two are Python's string representation and the quoting of its shlex.quote.
     secret.replaceAll('\\', '\\\\').replaceAll("'", "\\'"),
     secret.replaceAll("'", `'"'"'`),
     Buffer.from(secret).toString('base64'),

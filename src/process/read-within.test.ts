@@ -21,7 +21,7 @@ const codeOf = (read: () => unknown) => {
   }
 }
 
-test('a file is read whole up to the limit, and beyond it not at all', () => {
+test('a file is read completely up to the limit and rejected above it', () => {
   const file = join(folder, 'file')
   writeFileSync(file, 'x'.repeat(200_000))
   expect(readWithin(file, 200_000)).toHaveLength(200_000)
@@ -33,7 +33,7 @@ test('a file is read whole up to the limit, and beyond it not at all', () => {
   expect(readWithin('/proc/self/status', 100_000).toString()).toContain('Pid:')
 })
 
-test('what has no end or never begins is given up', () => {
+test('reading fails for an endless file and for a pipe without data', () => {
   expect(codeOf(() => readWithin('/dev/zero', 100_000))).toBe('EFBIG')
   expect(codeOf(() => readWithin(folder, 10))).toBe('EISDIR')
   const pipe = join(folder, 'pipe')
@@ -41,7 +41,7 @@ test('what has no end or never begins is given up', () => {
   expect(codeOf(() => readWithin(pipe, 10))).toBe('ETIMEDOUT')
 })
 
-test('a pipe is read to its end, however slowly it comes', async () => {
+test('a pipe is read to its end even if the data arrives slowly', async () => {
   const pipe = join(folder, 'slow')
   execFileSync('mkfifo', [pipe])
   const writer = spawn('sh', ['-c', '(sleep 0.1; printf hosts; sleep 0.1; printf :) > "$0"', pipe], { stdio: 'ignore' })

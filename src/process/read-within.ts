@@ -4,12 +4,11 @@ const CHUNK_BYTES = 64 * 1024
 const PAUSE_MS = 20
 
 /**
- * All of a file, and never more than `maxBytes` of it: whatever is named, reading comes to an end. A pipe is given
- * `waitMs` until something comes. Throws the system's errors, and two of its kind: EFBIG with `bytes` where they are known,
- * and ETIMEDOUT.
+ * Reads a whole file of at most `maxBytes`, and terminates even for a device or a pipe. It waits up to `waitMs` for
+ * data from a pipe. Besides system errors, it throws EFBIG (with `bytes` if the size is known) and ETIMEDOUT.
  */
 export function readWithin(file: string, maxBytes: number, waitMs = 0): Buffer {
-  // Opening a pipe that nobody writes to would else wait for ever.
+  // Without O_NONBLOCK, opening a pipe that has no writer would block forever.
   const descriptor = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK)
   try {
     const stat = fstatSync(descriptor)
@@ -33,7 +32,7 @@ export function readWithin(file: string, maxBytes: number, waitMs = 0): Buffer {
   }
 }
 
-/** 0 at the end, and -1 where there is nothing yet. */
+/** Returns the number of bytes read, 0 at the end of the file, or -1 if no data is available yet. */
 function readSome(descriptor: number, chunk: Buffer): number {
   try {
     return readSync(descriptor, chunk, 0, chunk.length, null)

@@ -13,7 +13,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }))
 const sh = (script: string, more = {}) =>
   runChild({ command: '/bin/sh', args: ['-c', script], timeoutMs: 20_000, ...more })
 
-/** Whether it still acts. A zombie does not: it waits for init, which in some containers never comes. */
+/** Reports whether the process is still running. A zombie does not count, because some containers never reap it. */
 function runs(pid: number): boolean {
   try {
     return !/^\d+ \(.*\) Z/.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
@@ -34,7 +34,7 @@ async function contentOf(path: string): Promise<number> {
 }
 
 describe('a program that ends by itself', () => {
-  test('answers its output and its exit code', async () => {
+  test('runChild returns the output and the exit code', async () => {
     const outcome = await sh('echo out; echo err >&2; exit 3')
     expect(outcome).toMatchObject({
       end: { kind: 'exited', exitCode: 3 },
@@ -46,38 +46,38 @@ describe('a program that ends by itself', () => {
     })
   })
 
-  test('reads its standard input to the end', async () => {
+  test('a child can read its standard input to the end', async () => {
     const big = 'x'.repeat(300_000)
     const outcome = await runChild({ command: 'cat', args: [], stdin: big, timeoutMs: 20_000 })
     expect(outcome.stdout).toBe(big)
   })
 
-  test('sees an empty input where none is given', async () => {
+  test('a child gets an empty input by default', async () => {
     expect((await runChild({ command: 'cat', args: [], timeoutMs: 20_000 })).end).toEqual({
       kind: 'exited',
       exitCode: 0,
     })
   })
 
-  test('may leave its input unread', async () => {
+  test('a child may leave its input unread', async () => {
     const outcome = await sh('exec 0<&-; echo done', { stdin: 'x'.repeat(2_000_000) })
     expect(outcome).toMatchObject({ end: { kind: 'exited', exitCode: 0 }, stdout: 'done\n' })
   })
 
-  test('killed by somebody else: says the signal', async () => {
+  test('a child that is killed externally is reported with the signal', async () => {
     expect((await sh('kill -9 $$')).end).toEqual({ kind: 'signalled', signal: 'SIGKILL' })
   })
 
-  test('a character cut in two by a chunk stays whole', async () => {
+  test('a character that is split across chunks stays intact', async () => {
     expect((await sh("printf '\\303'; sleep 0.05; printf '\\244'")).stdout).toBe('ä')
   })
 
-  test('is given no shell', async () => {
+  test('arguments are not interpreted by a shell', async () => {
     const outcome = await runChild({ command: 'echo', args: ['$HOME; id', '*'], timeoutMs: 20_000 })
     expect(outcome.stdout).toBe('$HOME; id *\n')
   })
 
-  test('sees few of our variables, and those that are given', async () => {
+  test('a child inherits only a few variables, plus the given ones', async () => {
     process.env.WATCHDOG_TEST_SECRET = 'hunter2'
     try {
       const outcome = await runChild({ command: 'env', args: [], timeoutMs: 20_000, env: { GIVEN: 'yes' } })
@@ -89,7 +89,7 @@ describe('a program that ends by itself', () => {
     }
   })
 
-  test('more output than is kept is dropped, and the program is not held up', async () => {
+  test('excess output is discarded without blocking the child', async () => {
     const outcome = await sh('head -c 3000000 /dev/zero; echo end >&2', { maxOutputBytes: 1000 })
     expect(outcome).toMatchObject({ end: { kind: 'exited', exitCode: 0 }, truncated: true, stderr: 'end\n' })
     expect(outcome.stdout.length).toBe(1000)
@@ -97,7 +97,7 @@ describe('a program that ends by itself', () => {
 })
 
 describe('a program that cannot be started', () => {
-  test('is missing', async () => {
+  test('a missing program is reported as not started', async () => {
     const outcome = await runChild({ command: 'no-such-program', args: [], timeoutMs: 1000, stdin: 'x' })
     expect(outcome.end).toEqual({
       kind: 'not-started',
@@ -106,12 +106,12 @@ describe('a program that cannot be started', () => {
     })
   })
 
-  test('is missing from the PATH that it is given', async () => {
+  test('a program is looked up in the PATH of the child', async () => {
     const outcome = await runChild({ command: 'cat', args: [], timeoutMs: 1000, env: { PATH: dir } })
     expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'ENOENT' })
   })
 
-  test('is missing, where a directory of the PATH is closed to us', async (context) => {
+  test('a missing program is reported as missing even if a PATH directory is inaccessible', async (context) => {
     if (process.getuid?.() === 0) return context.skip('no directory is closed to root')
     const closed = join(dir, 'closed')
     mkdirSync(closed, { mode: 0o000 })
@@ -120,19 +120,19 @@ describe('a program that cannot be started', () => {
     expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'ENOENT' })
   })
 
-  test('may not be run', async () => {
+  test('a non-executable program is reported as not started', async () => {
     const path = join(dir, 'plain')
     writeFileSync(path, '#!/bin/sh\n', { mode: 0o644 })
     const outcome = await runChild({ command: path, args: [], timeoutMs: 1000 })
     expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'EACCES' })
   })
 
-  test('has arguments that are too long for the system', async () => {
+  test('a program with overlong arguments is reported as not started', async () => {
     const outcome = await runChild({ command: 'echo', args: ['x'.repeat(4_000_000)], timeoutMs: 1000 })
     expect(outcome.end).toMatchObject({ kind: 'not-started', code: 'E2BIG' })
   })
 
-  test('was aborted before', async () => {
+  test('a program is not started if the signal has already aborted', async () => {
     const outcome = await sh(`touch ${dir}/ran`, { signal: AbortSignal.abort() })
     expect(outcome).toMatchObject({ end: { kind: 'not-started', code: 'ABORTED' }, aborted: true })
     expect(existsSync(join(dir, 'ran'))).toBe(false)
@@ -140,7 +140,7 @@ describe('a program that cannot be started', () => {
 })
 
 describe('a program that hangs', () => {
-  test('is ended at its timeout, and what it said before is kept', async () => {
+  test('a hanging program is killed at its timeout, and its output is kept', async () => {
     const outcome = await sh('echo early; sleep 600', { timeoutMs: 300 })
     expect(outcome).toMatchObject({
       end: { kind: 'signalled', signal: 'SIGTERM' },
@@ -150,7 +150,7 @@ describe('a program that hangs', () => {
     })
   })
 
-  test('is ended when the call is aborted', async () => {
+  test('a hanging program is killed when the call is aborted', async () => {
     const controller = new AbortController()
     const ending = sh(`echo $$ > ${dir}/pid; sleep 600`, { signal: controller.signal })
     const pid = await contentOf(join(dir, 'pid'))
@@ -159,19 +159,19 @@ describe('a program that hangs', () => {
     await gone(pid)
   })
 
-  test('ignoring SIGTERM, it gets SIGKILL', async () => {
+  test('a program that ignores SIGTERM gets SIGKILL', async () => {
     const outcome = await sh("trap '' TERM; while :; do sleep 0.05; done", { timeoutMs: 200, killGraceMs: 100 })
     expect(outcome).toMatchObject({ end: { kind: 'signalled', signal: 'SIGKILL' }, timedOut: true })
   })
 
-  test('takes what it started with it, even what ignores SIGTERM', async () => {
+  test('the children of a hanging program are killed too, even if they ignore SIGTERM', async () => {
     const script = `(trap '' TERM; while :; do sleep 0.05; done) & echo $! > ${dir}/pid; wait`
     const outcome = await sh(script, { timeoutMs: 300 })
     expect(outcome.timedOut).toBe(true)
     await gone(await contentOf(join(dir, 'pid')))
   })
 
-  test('that ends but leaves a child holding its output does not hold us up', async () => {
+  test('a background child that holds the output pipe does not delay the result', async () => {
     const outcome = await sh(`sleep 600 & echo $! > ${dir}/pid; echo said; exit 0`)
     expect(outcome).toMatchObject({ end: { kind: 'exited', exitCode: 0 }, stdout: 'said\n', timedOut: false })
     await gone(await contentOf(join(dir, 'pid')))

@@ -2,27 +2,28 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { inPath } from './in-path.ts'
 
 export type ChildRequest = {
-  /** A path, or a name that is looked up in the child's PATH. Never a shell line. */
+  /** A path, or a name that is looked up in the child's PATH. It is never run through a shell. */
   readonly command: string
   readonly args: readonly string[]
-  /** Written to its standard input, which is then closed. Without it the input is empty. */
+  /** The data to write to standard input, which is then closed. By default the input is empty. */
   readonly stdin?: string | Uint8Array
-  /** From the start; then the whole process group gets SIGTERM, and SIGKILL `killGraceMs` later. */
+  /** The time limit. When it expires, the process group gets SIGTERM, and SIGKILL after `killGraceMs`. */
   readonly timeoutMs: number
   readonly signal?: AbortSignal
-  /** Kept of stdout and of stderr, each; the rest is read and dropped. 1 MiB by default. */
+  /** The number of bytes to keep from each of stdout and stderr, 1 MiB by default. The rest is read and discarded. */
   readonly maxOutputBytes?: number
-  /** Added to (and winning over) the few variables that a child inherits: see `INHERITED`. */
+  /** Extra environment variables. They override the few variables that a child inherits. */
   readonly env?: Readonly<Record<string, string>>
-  /** Between SIGTERM and SIGKILL; 500 ms by default. */
+  /** The delay between SIGTERM and SIGKILL, 500 ms by default. */
   readonly killGraceMs?: number
-  /** After SIGKILL, for the system to take it away before it is given up as `unkillable`; 1 s by default. */
+  /** How long to wait after SIGKILL before reporting the child as `unkillable`, 1 s by default. */
   readonly reapMs?: number
 }
 
 /**
- * How it ended. `not-started`: certain that nothing ran; `code` is the system's (`ENOENT`, `EACCES`, `EMFILE`, ...) or
- * `ABORTED`. `unkillable`: it did not even go away on SIGKILL (a process stuck in the kernel), and may still act.
+ * How a child process ended. `not-started` guarantees that nothing ran, and its `code` is a system error (`ENOENT`,
+ * `EACCES`, `EMFILE`, ...) or `ABORTED`. `unkillable` means that the process survived SIGKILL because it is stuck in
+ * the kernel, and may still act.
  */
 export type ChildEnd =
   | { readonly kind: 'exited'; readonly exitCode: number }
@@ -35,30 +36,30 @@ export type ChildOutcome = {
   readonly stdout: string
   readonly stderr: string
   readonly durationMs: number
-  /** We ended it because `timeoutMs` had passed. */
+  /** Whether the child was killed because `timeoutMs` expired. */
   readonly timedOut: boolean
-  /** We ended it because `signal` aborted. */
+  /** Whether the child was killed because `signal` aborted. */
   readonly aborted: boolean
-  /** Some output was dropped. */
+  /** Whether some output was discarded. */
   readonly truncated: boolean
 }
 
 /**
- * What a child sees of our environment. Not all of it, because our own secrets may be in there; LC_ALL is set to C so
- * that what a program prints can be read.
+ * The variables that a child inherits. The others are withheld because they may contain the watchdog's secrets. LC_ALL
+ * is set to C so that the output can be parsed.
  */
 const INHERITED = ['PATH', 'HOME', 'TZ', 'TMPDIR', 'LD_LIBRARY_PATH', 'PYTHONPATH', 'PERL5LIB']
 const DEFAULT_MAX_OUTPUT_BYTES = 1024 * 1024
 const DEFAULT_KILL_GRACE_MS = 500
 const DEFAULT_REAP_MS = 1_000
-/** For a background child of the program, which inherited its pipes, to let go of them once the program has ended. */
+/** How long to wait after the program exits for its background children to close the inherited pipes. */
 const DRAIN_MS = 250
 
 /**
- * Runs one program to its end and answers what came of it; never rejects. It ends within `timeoutMs` + `killGraceMs` +
- * `reapMs` whatever the program does. The program leads a process group of its own, which is signalled as a whole, so that
- * nothing it started outlives a timeout. If we ourselves are killed the program goes on: an outlet that is just being
- * turned on had better be turned on.
+ * Runs a program to completion and returns the outcome. It never rejects, and always resolves within `timeoutMs` +
+ * `killGraceMs` + `reapMs`. The program gets its own process group, which is signalled as a whole so that none of its
+ * children outlives a timeout. If the watchdog is killed, the program keeps running, so that an ON in progress
+ * completes.
  */
 export function runChild(request: ChildRequest): Promise<ChildOutcome> {
   const startedMs = performance.now()
@@ -96,7 +97,7 @@ function supervise(
     for (const timer of timers) clearTimeout(timer)
     request.signal?.removeEventListener('abort', onAbort)
     child.removeAllListeners()
-    // A late error on a destroyed pipe, or from a child given up on, has nobody left to handle it.
+    // A late error from a destroyed pipe or an abandoned child would otherwise be unhandled.
     child.on('error', ignore)
     for (const stream of [child.stdin, child.stdout, child.stderr]) stream?.destroy()
     child.unref()
@@ -122,7 +123,7 @@ function supervise(
   const onAbort = () => stop('abort')
 
   child.on('error', (error) => {
-    // Also emitted when a signal could not be sent; only a child without a pid was never started.
+    // This event also fires if a signal could not be sent. Only a child without a pid was never started.
     if (child.pid === undefined) finish(notStarted(request, errorCode(error), startedMs).end)
   })
   child.on('exit', (exitCode, signal) => {
@@ -136,7 +137,7 @@ function supervise(
   child.on('close', () => exit && finish(exit))
   child.stdout?.on('data', (chunk: Buffer) => stdout.add(chunk)).on('error', ignore)
   child.stderr?.on('data', (chunk: Buffer) => stderr.add(chunk)).on('error', ignore)
-  // EPIPE: a program that ends without reading all of its input is its own business.
+  // EPIPE is ignored, because a program may exit without reading all of its input.
   child.stdin?.on('error', ignore)
   child.stdin?.end(request.stdin)
   request.signal?.addEventListener('abort', onAbort, { once: true })
@@ -156,7 +157,7 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   try {
     process.kill(-child.pid, signal)
   } catch {
-    // ESRCH: the whole group is gone already, which is what was wanted.
+    // ESRCH means that the whole group has already exited.
   }
 }
 
@@ -190,7 +191,10 @@ function errorCode(error: unknown): string {
 
 function ignore(): void {}
 
-/** Gathers a stream's bytes up to a limit and drops the rest, so that no program can fill our memory. */
+/**
+ * Collects a stream's bytes up to a limit and discards the rest, so that a program cannot exhaust the watchdog's
+ * memory.
+ */
 class CappedText {
   #chunks: Buffer[] = []
   #bytes = 0
@@ -210,7 +214,7 @@ class CappedText {
     this.#bytes += kept.length
   }
 
-  /** All of it as UTF-8. Decoded once, so that a character cut by a chunk's end stays whole. */
+  /** Decodes all collected bytes as UTF-8 at once, so that characters split across chunks stay intact. */
   text(): string {
     return Buffer.concat(this.#chunks).toString('utf8')
   }

@@ -36,7 +36,7 @@ const peerAt = (peer: string, token = RELAY_TOKEN, timeoutMs = 5000) =>
   relayPeer({ peer, token: new Disclosed(token), timeoutMs })
 
 describe('the other relay', () => {
-  it('says where each key stands', async () => {
+  it('the other relay reports the state of each key', async () => {
     const { alerting, peer } = await other()
     alerting.keys = { 'a:firing:1': 'delivered', 'b:firing:1': 'held' }
     const keys = ['a:firing:1', 'b:firing:1', 'c:firing:1', 'a:firing:1']
@@ -45,7 +45,7 @@ describe('the other relay', () => {
     expect(await peerAt(`${peer}/`).ask(keys, NEVER)).toEqual({ ok: true, states })
   })
 
-  it('is asked in several calls for more than one takes, and not at all for nothing', async () => {
+  it('many keys are queried in batches, and no keys cause no request', async () => {
     const { alerting, peer } = await other()
     const keys = Array.from({ length: 2500 }, (_, index) => `key-${index}`)
     alerting.keys = { 'key-2400': 'delivered' }
@@ -56,14 +56,14 @@ describe('the other relay', () => {
     expect(await peerAt('http://127.0.0.1:1').ask([], NEVER)).toEqual({ ok: true, states: {} })
   })
 
-  it('that does not know our token says so, without the token', async () => {
+  it('a rejected relay token is reported without being revealed', async () => {
     const { peer } = await other()
     const answer = await peerAt(peer, 'another-token').ask(['a'], NEVER)
     expect(answer).toMatchObject({ ok: false, code: 'credentials-refused' })
     expect(JSON.stringify(answer)).not.toContain('another-token')
   })
 
-  it('without a relay, or without a secret here, says so', async () => {
+  it('a peer without a relay and a missing local secret are both explained', async () => {
     const daemon = new FakeDaemon()
     const served = await serving(daemon)
     closing.push(() => served.close())
@@ -88,7 +88,7 @@ describe('the other relay', () => {
       'unreachable',
       ((_, answer) => answer.writeHead(200, { 'content-length': 99 }).write('{')) as RequestListener,
     ],
-  ])('that answers with %s has said nothing', async (_, code, listener) => {
+  ])('a relay that responds with %s counts as a failure', async (_, code, listener) => {
     const peer = await stranger((incoming, answer) => {
       listener(incoming, answer)
       if (code === 'unreachable') setImmediate(() => answer.destroy())
@@ -96,12 +96,12 @@ describe('the other relay', () => {
     expect(await peerAt(peer).ask(['a'], NEVER)).toMatchObject({ ok: false, code })
   })
 
-  it('is believed for nothing that it was not asked', async () => {
+  it("keys that were not requested are ignored in the relay's response", async () => {
     const peer = await stranger((_, answer) => answer.end('{"states":{"b":"delivered","toString":"delivered"}}'))
     expect(await peerAt(peer).ask(['a'], NEVER)).toEqual({ ok: true, states: { a: 'unknown' } })
   })
 
-  it('that is away, hangs, or is given up on, never throws', async () => {
+  it('a relay query never throws if the peer is down or hangs, or if the query is aborted', async () => {
     expect(await peerAt('http://127.0.0.1:1').ask(['a'], NEVER)).toMatchObject({ ok: false, code: 'unreachable' })
     expect(await peerAt('nonsense').ask(['a'], NEVER)).toMatchObject({ ok: false, code: 'unreachable' })
     const unresponsive = createSocket((socket) => socket.resume().on('error', () => {}))

@@ -7,18 +7,21 @@ import type { KeyState, RelayAnswer, RelayPeer } from '../ports/relay-peer.ts'
 import type { Pinning } from '../tls/pinning.ts'
 
 export type RelaySettings = {
-  /** Where the other relay's HTTP port is: `http://10.0.0.8:8000`. */
+  /** The base URL of the other relay, such as `http://10.0.0.8:8000`. */
   readonly peer: string
-  /** The secret that both share. */
+  /** The secret that both relays share. */
   readonly token: Revealable
   readonly tls?: Pinning
-  /** For one question. */
+  /** The timeout for one request. */
   readonly timeoutMs?: number
 }
 
 const TIMEOUT_MS = 5_000
 
-/** Asks the other relay by `POST /relay/states`. A relay that cannot be asked, or answers oddly, has said nothing. */
+/**
+ * Returns a client that queries the other relay with `POST /relay/states`. An unreachable relay or an invalid response
+ * is a failure.
+ */
 export function relayPeer(settings: RelaySettings): RelayPeer {
   return { ask: (keys, signal) => askAll(settings, [...new Set(keys)], signal) }
 }
@@ -66,7 +69,8 @@ function readAnswer({ status, text }: HttpAnswer, keys: readonly string[]): Rela
   const parsed = relayAnswer.safeParse(body)
   if (!parsed.success) return failure('malformed-answer', 'its answer is not that of a relay')
   const { states } = parsed.data
-  // Only what was asked for: an answer is from outside, and a key that is missing in it is not known there.
+  // The response is untrusted, so only the requested keys are taken from it. A missing key is unknown to the other
+  // relay.
   const answered = keys.map((key) => [key, Object.hasOwn(states, key) ? (states[key] as KeyState) : 'unknown'] as const)
   return { ok: true, states: Object.fromEntries(answered) }
 }

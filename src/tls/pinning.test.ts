@@ -13,28 +13,28 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }))
 describe('settings', () => {
   const good = { fingerprint: Array.from({ length: 32 }, () => 'aB').join(':') }
 
-  test('one of three forms', () => {
+  test('the tls setting accepts each of its three forms', () => {
     for (const settings of [{ verify: false }, { ca: '/etc/pve/pve-root-ca.pem' }, good]) {
       expect(pinning().safeParse(settings).success).toBe(true)
     }
   })
 
-  test('nothing in between', () => {
+  test('the tls setting rejects incomplete and mixed forms', () => {
     for (const settings of [{}, { verify: true }, { fingerprint: 'ab:cd' }, { ...good, verify: false }, { ca: '' }]) {
       expect(pinning().safeParse(settings).success).toBe(false)
     }
   })
 })
 
-describe('a CA file that is of no use is a sentence', () => {
-  test('missing', () => {
+describe('an unusable CA file', () => {
+  test('a missing CA file is reported', () => {
     expect(loadPin({ ca: join(dir, 'none.pem') })).toEqual({
       ok: false,
       sentence: `the CA file ${dir}/none.pem cannot be read (ENOENT)`,
     })
   })
 
-  test('without a certificate', () => {
+  test('a CA file without a certificate is reported', () => {
     writeFileSync(join(dir, 'ca.pem'), 'hello\n')
     expect(loadPin({ ca: join(dir, 'ca.pem') })).toMatchObject({
       ok: false,
@@ -42,7 +42,7 @@ describe('a CA file that is of no use is a sentence', () => {
     })
   })
 
-  test('with a broken certificate', () => {
+  test('a CA file with a corrupt certificate is reported', () => {
     const pem = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
     writeFileSync(join(dir, 'ca.pem'), pem)
     expect(loadPin({ ca: join(dir, 'ca.pem') })).toMatchObject({

@@ -6,7 +6,7 @@ import type { Result } from '../core/result.ts'
 
 const FINGERPRINT = /^[0-9a-f]{2}(?::?[0-9a-f]{2}){31}$/i
 
-/** `tls` in the configuration: whom to believe. */
+/** Returns the schema of the `tls` setting, which specifies how a server's certificate is verified. */
 export const pinning = () =>
   z
     .union(
@@ -27,8 +27,8 @@ export const pinning = () =>
 export type Pinning = z.output<ReturnType<typeof pinning>>
 
 /**
- * A way to connect. Give `context` to `tls.connect` with `rejectUnauthorized: false`, and ask `refusal` once the
- * handshake is done, before anything is sent: a sentence where the certificate is not the pinned one.
+ * A certificate policy. Pass `context` to `tls.connect` with `rejectUnauthorized: false`, and call `refusal` after the
+ * handshake and before sending anything. It returns the reason if the certificate must be rejected.
  */
 export type Pin = {
   readonly context: SecureContext
@@ -38,17 +38,19 @@ export type Pin = {
 export type PinOutcome = Result<{ pin: Pin }>
 
 /**
- * Classic curves in place of the post-quantum hybrid that Node would offer first: a tenth less CPU a connection, and
+ * Classic curves replace the post-quantum hybrid that Node prefers. They use a tenth less CPU per connection, and
  * nothing that a liveness probe sends has to stay secret for decades.
  */
 const CURVES = 'X25519:P-256:P-384:P-521'
 
 let anyone: SecureContext | undefined
 
-/** Reads what a pinning needs. A CA file that cannot be read or holds no certificate is a sentence, not a throw. */
+/**
+ * Loads the policy for a `tls` setting. An unreadable or invalid CA file is returned as a failure rather than thrown.
+ */
 export function loadPin(settings: Pinning): PinOutcome {
   if ('ca' in settings) return loadCa(settings.ca)
-  // An empty list of authorities: loading the system's hundred and more costs memory and is of no use here.
+  // The list of authorities is empty, because the system's hundred or more would use memory and are not needed here.
   anyone ??= contextTrusting([])
   if (!('fingerprint' in settings)) return { ok: true, pin: { context: anyone, refusal: () => undefined } }
   const wanted = bare(settings.fingerprint)
@@ -73,7 +75,8 @@ function loadCa(path: string): PinOutcome {
     const code = (error as NodeJS.ErrnoException).code ?? 'UNKNOWN'
     return { ok: false, sentence: `the CA file ${path} cannot be read (${code})` }
   }
-  // createSecureContext passes over what it cannot read: nothing would be said until the first probe.
+  // The file is validated here, because createSecureContext skips invalid data and the error would surface only on the
+  // first probe.
   try {
     new X509Certificate(pem)
   } catch {
@@ -83,7 +86,7 @@ function loadCa(path: string): PinOutcome {
   return { ok: true, pin: { context, refusal: caRefusal } }
 }
 
-/** Every configuration needs the schema above, but not TLS. Whoever connects has imported `node:tls` already. */
+/** Loads `node:tls` lazily, because every configuration needs the schema in this file but not every one uses TLS. */
 function contextTrusting(ca: Buffer | Buffer[]): SecureContext {
   return process.getBuiltinModule('node:tls').createSecureContext({ ca, ecdhCurve: CURVES })
 }

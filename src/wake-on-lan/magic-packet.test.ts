@@ -3,19 +3,22 @@ import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { magicPacket, wakeByPacket } from './magic-packet.ts'
 
-test('a packet is six bytes of ones and the address sixteen times', () => {
+test('a magic packet is six 0xFF bytes followed by 16 copies of the MAC address', () => {
   const packet = magicPacket('BC:24:11-00:0a:ff') ?? Buffer.alloc(0)
   expect(packet).toHaveLength(102)
   expect(packet.subarray(0, 6).every((byte) => byte === 0xff)).toBe(true)
   for (let at = 6; at < 102; at += 6) expect(packet.subarray(at, at + 6).toString('hex')).toBe('bc2411000aff')
 })
 
-test.each(['', 'bc:24:11', 'bc:24:11:00:0a:fg', 'bc:24:11:00:0a:ff:00'])('“%s” is not an address', async (mac) => {
-  expect(magicPacket(mac)).toBeUndefined()
-  expect(await wakeByPacket(mac)).toMatchObject({ ok: false })
-})
+test.each(['', 'bc:24:11', 'bc:24:11:00:0a:fg', 'bc:24:11:00:0a:ff:00'])(
+  '“%s” is not a valid MAC address',
+  async (mac) => {
+    expect(magicPacket(mac)).toBeUndefined()
+    expect(await wakeByPacket(mac)).toMatchObject({ ok: false })
+  },
+)
 
-test('it arrives', async () => {
+test('a magic packet arrives at the given address', async () => {
   const socket = createSocket('udp4')
   socket.bind(0, '127.0.0.1')
   await once(socket, 'listening')

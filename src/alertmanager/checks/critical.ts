@@ -2,11 +2,11 @@ import { finding } from '../finding.ts'
 import { allMatch } from '../matcher.ts'
 import { type Check, CRITICAL, receiverEntry, waysOf } from '../model.ts'
 
-/** A critical alert gets to somebody, at any hour. */
+/** Checks that a critical alert is delivered at any time of day. */
 export const criticalIsDelivered: Check = (model) => {
   const { all, notifying } = waysOf(model, CRITICAL)
   const [first] = all
-  // Without a receiver at all the root is reported as wrong.
+  // The check of the root route already reports a missing receiver.
   if (first === undefined || first.receiver === '') return []
   if (notifying.length === 0) {
     return [
@@ -36,7 +36,7 @@ export const criticalIsDelivered: Check = (model) => {
   })
 }
 
-/** A rule without `equal` mutes its targets everywhere as soon as its source fires anywhere. */
+/** Finds inhibit rules without `equal`, which mute their targets everywhere as soon as the source fires anywhere. */
 export const inhibitsEverywhere: Check = ({ inhibitions }) =>
   inhibitions
     .filter(({ equal }) => equal.length === 0)

@@ -7,12 +7,12 @@ import { periodMs, type Route, resolve } from '../routes.ts'
 const SLOW_MS = 300_000
 const HOPELESS_MS = 3_600_000
 
-/** The alert that always fires gets to somebody who misses it: a dead man's switch. */
+/** Checks that the always-firing alert is routed to a dead man's switch, which notices when the alert stops. */
 export const deadMansSwitch: Check = (model) => {
   const { options, route, root } = model
   const ways = waysOf(model, deadManLabels(options))
   const [first] = ways.all
-  // Without a receiver at all the root is reported as wrong.
+  // The check of the root route already reports a missing receiver.
   if (first === undefined || first.receiver === '') return []
   if (ways.notifying.length === 0) {
     return [
@@ -78,12 +78,12 @@ function ownRoute(model: Model, way: Route): Finding[] {
   return findings
 }
 
-/** No other alert keeps it from being sent. */
+/** Checks that no other alert can inhibit the always-firing alert. */
 export const deadManInhibited: Check = ({ inhibitions, options }) =>
   inhibitions
     .filter(({ target, source }) => {
       const labels = deadManLabels(options)
-      // What matches both sides inhibits nothing that does, too.
+      // An alert that matches both sides of a rule cannot be inhibited by another alert that matches both sides.
       return allMatch(target, labels) && !(source.length > 0 && allMatch(source, labels))
     })
     .map(({ entry, equal }) =>

@@ -4,7 +4,7 @@ import type { Check } from '../model.ts'
 import type { Receiver } from '../receivers.ts'
 import { everyRoute } from '../routes.ts'
 
-/** Routes name receivers that are there. */
+/** Checks that every route refers to a receiver that exists. */
 export const receiversOfRoutes: Check = ({ route, receivers }) => {
   const names = new Set(receivers.map(({ name }) => name))
   return everyRoute(route).flatMap(({ entry }) => {
@@ -30,11 +30,11 @@ function unquotedNull(inherited: string, entry: Parameters<typeof finding>[2]): 
   })
 }
 
-/** Each has a name of its own, some way to notify somebody, and a route that leads to it. */
+/** Checks that every receiver has a unique name, at least one integration and a route that uses it. */
 export const receiversThemselves: Check = ({ route, receivers }) => {
   const used = everyRoute(route)
   return receivers.flatMap((receiver, index) => {
-    // What is not a map is reported by its form.
+    // The grammar check already reports a receiver that is not a map.
     if (receiver.name === '') return receiver.entry.isMap ? [unnamed(receiver)] : []
     if (receivers.findIndex(({ name }) => name === receiver.name) !== index) return [twice(receiver)]
     const routes = used.filter((one) => one.receiver === receiver.name)

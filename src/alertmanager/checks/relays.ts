@@ -4,12 +4,14 @@ import { type Check, CRITICAL, deadManLabels, type Model, WARNING } from '../mod
 import { addressEntry, type Webhook } from '../receivers.ts'
 import { resolve } from '../routes.ts'
 
-/** Whether a webhook posts to a relay: by its path, or because its host was said to be one. */
+/** Reports whether a webhook posts to a relay, judging by its path or by the list of known relay hosts. */
 export function postsToRelay({ options }: Pick<Model, 'options'>, { url }: Webhook): boolean {
   return url !== undefined && (isHook(url) || options.relays.some((relay) => hostOf(relay) === hostOf(url)))
 }
 
-/** Two relays get every alert, each by an entry of its own: Alertmanager keeps a log of what it sent for each. */
+/**
+ * Checks that every alert goes to two relays. Each needs its own entry, because Alertmanager tracks delivery per entry.
+ */
 export const twoRelays: Check = (model) => {
   const { receivers, root, webhooks, options } = model
   const relayed = receivers.flatMap((receiver) => {
@@ -34,7 +36,7 @@ export const twoRelays: Check = (model) => {
   return [...relayed.filter((hooks) => hosts(hooks).size === 1 && !joined(model, hooks)).map(single), ...absent]
 }
 
-/** Other receivers of the same alerts post to another relay, as routes that continue can have it. */
+/** Reports whether the same alerts reach a second relay through another receiver, as `continue: true` allows. */
 function joined(model: Model, hooks: readonly Webhook[]): boolean {
   const ways = [deadManLabels(model.options), CRITICAL, WARNING]
     .map((labels) => resolve(model.route, labels).map(({ receiver }) => receiver))

@@ -4,7 +4,7 @@ import { REFUSED } from '../grammar/notes.ts'
 import type { Check } from '../model.ts'
 import { everyRoute, type Route } from '../routes.ts'
 
-/** What Alertmanager demands of the root of the tree. */
+/** Checks Alertmanager's requirements for the root route. */
 export const rootRoute: Check = ({ route }) => {
   if (!route.entry.isMap) return []
   const findings: Finding[] = []
@@ -24,7 +24,7 @@ export const rootRoute: Check = ({ route }) => {
   return findings
 }
 
-/** A sibling that takes everything and does not continue leaves nothing to those after it. */
+/** Finds routes that are unreachable because an earlier sibling matches everything and does not continue. */
 export const unreachedRoutes: Check = ({ route }) =>
   everyRoute(route).flatMap(({ routes }) => {
     const catchAll = routes.findIndex((child) => child.matchers.length === 0 && !child.goOn)
@@ -38,7 +38,7 @@ export const unreachedRoutes: Check = ({ route }) =>
     )
   })
 
-/** `mute_time_intervals` and `active_time_intervals` name what `time_intervals` define, each by a name of its own. */
+/** Checks that time intervals have unique names and that routes refer only to intervals that are defined. */
 export const timeIntervals: Check = ({ root, route }) => {
   const names = ['mute_time_intervals', 'time_intervals']
     .flatMap((key) => root.get(key).items())
@@ -74,7 +74,7 @@ function intervalNames({ entry }: Route): Entry[] {
   return ['mute_time_intervals', 'active_time_intervals'].flatMap((key) => entry.get(key).items())
 }
 
-/** A repetition that is as long as the interval at which groups are looked at takes two of them. */
+/** Finds routes whose `repeat_interval` equals `group_interval`. They repeat only every second interval. */
 export const repeatEqualsGroup: Check = ({ route }) =>
   everyRoute(route)
     .filter(({ entry }) => entry.get('repeat_interval').given || entry.get('group_interval').given)

@@ -7,7 +7,7 @@ import { addressEntry, type Receiver, type Webhook } from '../receivers.ts'
 import { everyRoute, resolve } from '../routes.ts'
 import { postsToRelay } from './relays.ts'
 
-/** That an alert has ended is reported, too. */
+/** Checks that integrations are notified when an alert is resolved. */
 export const sendResolved: Check = (model) =>
   model.receivers.flatMap((receiver) =>
     receiver.integrations
@@ -33,7 +33,7 @@ export const sendResolved: Check = (model) =>
       }),
   )
 
-/** A dead man's switch need not hear that the sign of life has ended: that it does not come is enough. */
+/** Reports whether the receiver serves only as a dead man's switch, which does not need resolved notifications. */
 function onlyForDeadMan({ route, options }: Model, receiver: Receiver): boolean {
   const routes = everyRoute(route).filter((one) => one.receiver === receiver.name)
   const others = resolve(route, WARNING)
@@ -48,7 +48,7 @@ function onlyForDeadMan({ route, options }: Model, receiver: Receiver): boolean 
   )
 }
 
-/** No limit cuts alerts off a notification. */
+/** Checks that `max_alerts` does not drop alerts from a notification. */
 export const truncation: Check = (model) =>
   model.webhooks
     .filter(({ entry }) => Number(entry.get('max_alerts').text() ?? 0) > 0)
@@ -67,7 +67,7 @@ export const truncation: Check = (model) =>
       )
     })
 
-/** Addresses that take no notifications, and those that are likely to answer with a redirect. */
+/** Finds webhook URLs that do not accept notifications or are likely to respond with a redirect. */
 export const addresses: Check = ({ webhooks }) =>
   webhooks.flatMap((hook) => {
     const { url } = hook
@@ -96,7 +96,7 @@ function takesNone({ entry, receiver }: Webhook, { what, answer, remedy }: Deaf)
   })
 }
 
-/** A redirect should be an error that is seen. Alertmanager follows by default. */
+/** Checks that a redirect causes a visible error. By default, Alertmanager follows redirects. */
 export const redirectsFollowed: Check = (model) =>
   model.webhooks.flatMap((hook) => {
     const follow = hook.httpConfig.get('follow_redirects')

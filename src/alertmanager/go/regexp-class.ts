@@ -1,10 +1,10 @@
-/** An expression is not valid in Go; the message says why. */
+/** Thrown for a regular expression that is not valid in Go. The message gives the reason. */
 export class NoRegExp extends Error {}
 
-/** A part of an expression of ours, and how much of Go's it was made of. */
+/** A fragment of JavaScript regular expression, and the length of the Go source that it was translated from. */
 export type Part = { readonly text: string; readonly length: number }
 
-/** Go's `\s` has no vertical tab, and `\w` and `\d` have ASCII only. */
+/** In Go, `\s` excludes the vertical tab, and `\w` and `\d` match only ASCII. */
 const PERL: Readonly<Record<string, string>> = { d: '0-9', s: '\\t\\n\\f\\r\\x20', w: '0-9A-Za-z_' }
 const POSIX: Readonly<Record<string, string>> = {
   alnum: '0-9A-Za-z',
@@ -24,7 +24,7 @@ const POSIX: Readonly<Record<string, string>> = {
 }
 const CONTROLS: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 }
 
-/** A character that stands for itself, in a class or outside. */
+/** Escapes a literal character so that it is valid both inside and outside a character class. */
 export function escaped(codePoint: number): string {
   return `\\u{${codePoint.toString(16)}}`
 }
@@ -33,7 +33,7 @@ export function isClassEscape(text: string): boolean {
   return !text.startsWith('\\u{')
 }
 
-/** What stands behind `[`, with the bracket that closes it. */
+/** Translates a character class. `source` starts after the `[`, and the length includes the closing bracket. */
 export function characterClass(source: string): Part {
   const negated = source.startsWith('^')
   let at = negated ? 1 : 0
@@ -78,7 +78,10 @@ function oneOf(rest: string): { readonly codePoint: number; readonly length: num
   return { codePoint, length: codePoint > 0xffff ? 2 : 1 }
 }
 
-/** What stands behind a backslash: a class without its brackets, or one character. `before` is added to the length. */
+/**
+ * Translates the text after a backslash into a class without brackets or a single character. `before` is added to the
+ * length.
+ */
 export function classOfEscape(rest: string, before = 0): Part {
   const letter = rest[0] ?? ''
   const perl = /^[dsw]$/i.test(letter) ? PERL[letter.toLowerCase()] : undefined
@@ -93,7 +96,7 @@ export function classOfEscape(rest: string, before = 0): Part {
   return { text: escaped(codePoint), length: length + before }
 }
 
-/** `pL`, `p{Greek}`, `P{^Lu}`: general categories by one or two letters, and scripts. */
+/** Translates a general category (one or two letters) or a script, such as `pL`, `p{Greek}` or `P{^Lu}`. */
 function unicodeClass(rest: string): Part {
   const found = /^[pP](?:\{(\^?)([^}]*)\}|([^{]))/u.exec(rest)
   const name = found?.[2] ?? found?.[3] ?? ''
@@ -115,7 +118,10 @@ function isProperty(property: string): boolean {
   }
 }
 
-/** One character behind a backslash: `x41`, `x{1F525}`, `012`, `n`, `.`. A single digit would be a back reference. */
+/**
+ * Parses an escaped character such as `x41`, `x{1F525}`, `012`, `n` or `.`. A single digit is rejected as a
+ * backreference.
+ */
 function characterOf(rest: string): { readonly codePoint: number; readonly length: number } {
   if (rest === '') throw new NoRegExp('it ends with a backslash')
   const octal = /^(?:0[0-7]{0,2}|[1-7][0-7]{1,2})/.exec(rest)?.[0]

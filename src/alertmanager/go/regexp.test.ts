@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { goRegExp } from './regexp.ts'
 
-describe('an expression of Go', () => {
+describe('Go regular expressions', () => {
   it.each<[string, string, boolean]>([
     ['a|b', 'b', true],
     ['a|b', 'ab', false],
@@ -27,9 +27,9 @@ describe('an expression of Go', () => {
     ['a{,2}', 'a{,2}', true],
     ['a{2}?', 'aa', true],
     ['^*a', 'a', true],
-    // Alertmanager puts its own parentheses around it.
+    // This is valid because Alertmanager wraps the expression in parentheses.
     ['a)|(?:b', 'b', true],
-  ])('%j is read as Go does', (source, text, matches) => {
+  ])('the expression %j matches as it does in Go', (source, text, matches) => {
     const found = goRegExp(source)
     expect(found.ok && found.test?.(text)).toBe(matches)
   })
@@ -39,11 +39,11 @@ describe('an expression of Go', () => {
     ...['(?!x)', '(?=x)', '(?<=x)a', '(?<!x)a', '(?>a)', '(?x)a', '(?-)', '(?P<a>x)(?P<a>y)', '(?P<a b>x)'],
     ...['\\1', '\\8', '\\Z', '\\C', '\\e', '\\xZ', '\\x{110000}', '\\ä', '\\pX', '\\p{Klingon}', 'a\\'],
     ...['[z-a]', '[[:vowel:]]', '[\\b]', '[a-\\d]'],
-  ])('%j is refused as Go does', (source) => {
+  ])('the expression %j is rejected as it is in Go', (source) => {
     expect(goRegExp(source)).toEqual({ ok: false, sentence: expect.stringMatching(/\w/) })
   })
 
-  it('names the Alertmanager that first took it, and what is not translated', () => {
+  it('the parser reports the required Alertmanager version and untranslatable syntax', () => {
     expect(goRegExp('(?<n>x)')).toMatchObject({ ok: true, since: '0.28' })
     expect(goRegExp('a(?i)*')).toEqual({ ok: true })
   })

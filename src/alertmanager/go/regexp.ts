@@ -2,21 +2,21 @@ import type { Result } from '../../core/result.ts'
 import { characterClass, classOfEscape, escaped, isClassEscape, NoRegExp } from './regexp-class.ts'
 
 /**
- * `test` is missing where Go takes the expression and we cannot say what it matches. `since` names the Alertmanager whose
- * Go first took it.
+ * A translated Go regular expression. `test` is undefined if Go accepts the expression but it cannot be translated.
+ * `since` is the first Alertmanager version that accepts it.
  */
 export type GoRegExp = Result<{ test?: (text: string) => boolean; since?: string }>
 
 const MAX_REPEAT = 1_000
 const MAX_DEPTH = 1_000
-/** Of the whole text, as Go's `^` and `$` without the flag m. */
+/** These anchors match at the ends of the whole text, like Go's `^` and `$` without the `m` flag. */
 const TEXT_START = '(?<![\\s\\S])'
 const TEXT_END = '(?![\\s\\S])'
 
 /**
- * An expression of Go, anchored as Alertmanager does it (`labels.NewMatcher`): by text around it, so that `a)|(?:b` is one,
- * too. Read by Go's own grammar (regexp/syntax/parse.go of
- * Go 1.22, flags `syntax.Perl`), and translated piece by piece: what Go refuses, such as look-ahead, ours would take.
+ * Compiles a Go regular expression. Like Alertmanager (`labels.NewMatcher`), it anchors the expression by wrapping it
+ * in text, so `a)|(?:b` is valid too. It parses with Go's grammar (regexp/syntax/parse.go in Go 1.22, flags
+ * `syntax.Perl`) and translates piece by piece, because JavaScript accepts syntax that Go rejects, such as look-ahead.
  */
 export function goRegExp(source: string): GoRegExp {
   const reader = new Reader(`^(?:${source})$`)
@@ -40,13 +40,13 @@ function compiled(body: string): RegExp | undefined {
 }
 
 type Flags = { readonly i: boolean; readonly m: boolean; readonly s: boolean }
-/** Something that a repetition may follow, with how often its own repetitions multiply. */
+/** An expression that can be repeated. `times` is the product of the repetition counts nested in it. */
 type Piece = { readonly text: string; readonly times: number }
 
 class Reader {
-  /** The Alertmanager that first took everything in it. */
+  /** The first Alertmanager version that accepts the whole expression. */
   since: string | undefined
-  /** It holds something that is taken, and that we do not translate. */
+  /** Whether the expression uses syntax that Go accepts but this parser does not translate. */
   strange = false
   readonly #source: string
   readonly #names = new Set<string>()
@@ -63,7 +63,7 @@ class Reader {
     return text
   }
 
-  /** Up to the end or the parenthesis that closes it. */
+  /** Parses alternatives up to the end of the source or the closing parenthesis. */
   #alternatives(given: Flags): Piece {
     if (++this.#depth > MAX_DEPTH) throw new NoRegExp('it is nested too deeply')
     let flags = given
@@ -88,7 +88,7 @@ class Reader {
       if (set === undefined) pieces.push(...this.#pieces(flags))
       else {
         flags = set
-        // A repetition after flags alone is one of what stood before them.
+        // In Go, a repetition after a bare flag group applies to the expression before the flags.
         if (/^(?:[*+?]|\{\d+(?:,\d*)?\})/.test(this.#rest())) this.strange = true
       }
     }
@@ -116,7 +116,7 @@ class Reader {
     return { text: `(?:${piece.text})${text}`, times }
   }
 
-  /** `(?i)`: for the rest of the group. */
+  /** Parses a bare flag group such as `(?i)`, which applies to the rest of the enclosing group. */
   #flagsAlone(flags: Flags): Flags | undefined {
     const found = /^\(\?([imsU]*)(?:(-)([imsU]+))?\)/.exec(this.#rest())
     if (found === null) return undefined
@@ -143,7 +143,7 @@ class Reader {
   #backslash(one: (text: string) => Piece[]): Piece[] {
     if (this.#takes('A')) return one(TEXT_START)
     if (this.#takes('z')) return one(TEXT_END)
-    // Of Go these two know the letters of ASCII only; `i` would add others to ours.
+    // In Go, word boundaries consider only ASCII letters. JavaScript's `i` flag would add other letters.
     if (this.#takes('b')) return [{ text: '\\b', times: 1 }]
     if (this.#takes('B')) return [{ text: '\\B', times: 1 }]
     if (this.#takes('Q')) {
@@ -173,7 +173,7 @@ class Reader {
     if (!/^\w+$/.test(name)) throw new NoRegExp('the name of a group is not valid')
     if (this.#names.has(name)) throw new NoRegExp('two groups have the same name')
     this.#names.add(name)
-    // Go 1.22, with which 0.28 is the first that was built.
+    // This syntax needs Go 1.22, and Alertmanager 0.28 is the first release built with it.
     if (!python) this.since = '0.28'
   }
 
@@ -203,7 +203,7 @@ function changed(flags: Flags, on = '', off = ''): Flags {
   return { i: is('i'), m: is('m'), s: is('s') }
 }
 
-/** What people know these by. */
+/** Returns the common name of an unsupported group operator, for use in an error message. */
 function operatorOf(rest: string): string {
   const [look, behind] = /^\(\?(<?)[=!]/.exec(rest) ?? []
   if (look !== undefined) return `${behind === '' ? 'look-ahead' : 'look-behind'}, ${look}...),`

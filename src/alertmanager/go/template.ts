@@ -1,4 +1,6 @@
-/** Words that text/template of Go knows by itself (text/template/funcs.go, parse/lex.go): others are refused when read. */
+/**
+ * The built-in functions and keywords of Go's text/template (funcs.go, parse/lex.go). Any other name is a parse error.
+ */
 const KNOWN = new Set(
   'and or not len index slice print printf println html js urlquery call eq ne lt le gt ge true false nil if else end range with define template block break continue'.split(
     ' ',
@@ -9,7 +11,9 @@ export function isTemplated(text: string): boolean {
   return text.includes('{{')
 }
 
-/** Why a text is not a valid template that Alertmanager reads with its configuration; undefined where it seems to be one. */
+/**
+ * Returns why Alertmanager would reject the template when it loads its configuration, or undefined if it looks valid.
+ */
 export function templateTrouble(text: string): string | undefined {
   let open = 0
   for (const [index, piece] of text.split('{{').entries()) {

@@ -1,8 +1,8 @@
 import type { Result } from '../../core/result.ts'
 
 /**
- * What `url.Parse` of Go makes of an address (net/url/url.go of Go 1.22): its scheme and host, or why it is none. It takes
- * what ours refuses and the other way round: `http://host:99999/` and a blank in the path are fine to it.
+ * The result of parsing a URL like Go's `url.Parse` (net/url/url.go in Go 1.22). Go and JavaScript disagree on which
+ * URLs are valid. For example, Go accepts `http://host:99999/` and a space in the path.
  */
 export type GoUrl = Result<{ scheme: string; host: string }>
 
@@ -36,7 +36,7 @@ function authorityTrouble(authority: string): string | undefined {
   const port = host.startsWith('[') ? host.slice(host.lastIndexOf(']') + 1) : (/:[^:]*$/.exec(host)?.[0] ?? '')
   if (host.startsWith('[') && !host.includes(']')) return 'the bracket of its IPv6 address is not closed'
   if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is not a number'
-  // Percent signs encode what is not ASCII, or begin the zone of an IPv6 address.
+  // In a host, a percent sign may only encode a non-ASCII byte or start the zone of an IPv6 address.
   const plain = host.replace(/%(?:25|[89A-Fa-f][0-9A-Fa-f])/g, '')
   if (/[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"\u0080-\u{10ffff}]/u.test(plain)) {
     return 'its host holds a character that no name can have'
@@ -48,7 +48,7 @@ function percentTrouble(text: string): string | undefined {
   return /%(?![0-9A-Fa-f]{2})/.test(text) ? 'a percent sign in it begins no encoded character' : undefined
 }
 
-/** An address as Alertmanager demands it (`config.parseURL`); undefined where it is one. */
+/** Returns why Alertmanager (`config.parseURL`) would reject the URL, or undefined if it is valid. */
 export function webAddressTrouble(text: string): string | undefined {
   const url = parseGoUrl(text)
   if (!url.ok) return url.sentence

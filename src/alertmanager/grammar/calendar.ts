@@ -1,4 +1,4 @@
-/** Ranges of days, months and years as timeinterval/timeinterval.go of Alertmanager 0.25 to 0.34 reads them. */
+/** Validates ranges of days, months and years like timeinterval/timeinterval.go in Alertmanager 0.25 to 0.34. */
 
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 const MONTHS = [
@@ -34,24 +34,24 @@ function memberOf(text: string, kind: Kind): number | undefined {
   return /^[-+]?\d{1,18}$/.test(text) ? Number(text) : undefined
 }
 
-/** Days from the end are negative, and counted as in the shortest month. */
+/** Validates a range of days of the month. Negative days count back from the end of a 28-day month. */
 function isDays(first: number, last: number): boolean {
   if ([first, last].some((day) => day === 0 || Math.abs(day) > 31) || (first < 0 && last > 0)) return false
   return (first < 0 ? 28 + first : first) <= (last < 0 ? 28 + last : last)
 }
 
-/** Minutes since midnight of `08:00`; 24:00 is the end of a day. */
+/** Converts a time such as `08:00` to minutes since midnight. `24:00` is the end of the day. */
 export function minuteOf(time: string): number | undefined {
   if (!/^(?:(?:[01]\d|2[0-3]):[0-5]\d|24:00)$/.test(time)) return undefined
   const [hours = 0, minutes = 0] = time.split(':').map(Number)
   return hours * 60 + minutes
 }
 
-/** `time.LoadLocation` of Go looks for a file of this name, so capitals count. */
+/** Validates a time zone name. Case matters, because Go's `time.LoadLocation` looks for a file with that name. */
 export function isLocation(name: string): boolean {
   if (['', 'UTC', 'Local'].includes(name)) return true
   if (!/^[A-Z][A-Za-z0-9_+-]*(?:\/[A-Z][A-Za-z0-9_+-]*)*$/.test(name)) return false
-  // Of several letters in capitals only short names are: EST, GMT, EST5EDT.
+  // Runs of capital letters occur only in short names such as EST, GMT and EST5EDT.
   if (/[A-Z]{3}/.test(name) && name.includes('/') && !/\/(?:GMT|UTC|UCT|DumontDUrville)/.test(name)) return false
   try {
     new Intl.DateTimeFormat('en', { timeZone: name })

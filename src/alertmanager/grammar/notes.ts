@@ -1,12 +1,14 @@
 import type { Entry } from '../entry.ts'
 import { type Finding, type FindingCode, finding } from '../finding.ts'
 
-/** Something that only an Alertmanager of this version or a newer one takes; `refusedBefore`: an older one says so. */
+/**
+ * A setting that requires a minimum Alertmanager version. `refusedBefore` is true if older versions reject the file.
+ */
 export type Need = { readonly entry: Entry; readonly version: string; readonly refusedBefore: boolean }
 
 export const REFUSED = 'Alertmanager refuses the whole file.'
 
-/** Takes down what is found while a file is read. */
+/** Collects findings and version requirements while a file is validated. */
 export class Notes {
   readonly findings: Finding[] = []
   readonly needs: Need[] = []
@@ -20,7 +22,9 @@ export class Notes {
     this.findings.push(finding('error', code, entry, { sentence, why: REFUSED, remedy }, at))
   }
 
-  /** Older ones take it, and an update would stop with it. */
+  /**
+   * Records a setting that older versions accept but that would prevent Alertmanager from starting after an upgrade.
+   */
   refuseSince(entry: Entry, version: string, sentence: string, remedy: string): void {
     const why = `Alertmanager ${version} and newer refuse the whole file.`
     this.findings.push(finding('warning', 'newer-refuses', entry, { sentence, why, remedy }))
@@ -31,13 +35,13 @@ export class Notes {
   }
 }
 
-/** An empty text is as good as none. */
+/** Reports whether the key has a value. An empty string counts as no value. */
 export function has(entry: Entry, key: string): boolean {
   const { value } = entry.get(key)
   return value !== undefined && value !== null && entry.get(key).text() !== ''
 }
 
-/** What people call it: `group_wait`, an entry of `webhook_configs`, the file. */
+/** Returns the name of an entry for use in messages, such as "`group_wait`" or "An entry of `webhook_configs`". */
 export function nameOf({ path }: Entry): string {
   const last = path.at(-1)
   if (last === undefined) return 'The file'

@@ -6,8 +6,8 @@ import { STRUCTURES, type Structure } from './structures.ts'
 import { VALUES } from './values.ts'
 
 /**
- * Everything for which Alertmanager refuses an alertmanager.yml by its form: keys that it does not know, values of another
- * kind, what is missing or excludes each other. What names something else in the file is looked at by the checks.
+ * Finds the structural errors for which Alertmanager rejects a configuration: unknown keys, values of the wrong type,
+ * missing keys and mutually exclusive keys. References to other parts of the file are validated in checks/.
  */
 export function readGrammar(root: Entry): Notes {
   const notes = new Notes(root)
@@ -15,7 +15,7 @@ export function readGrammar(root: Entry): Notes {
   return notes
 }
 
-/** One finding for the newest that is needed: whoever has that has all the others. */
+/** Reports only the highest required version, because it satisfies all the other requirements. */
 export function needsNewer(needs: readonly Need[]): Finding[] {
   const newest = [...needs].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }))[0]
   if (newest === undefined) return []
@@ -69,7 +69,7 @@ function readMap(map: Entry, type: string, notes: Notes): void {
     return notes.refuse(map, 'malformed', `${nameOf(map)} is not a map.`, 'Write `name: value` pairs below it.')
   }
   for (const [, value] of map.fields()) {
-    // Since 0.30 the details for PagerDuty may have parts of their own.
+    // Since Alertmanager 0.30, PagerDuty details may be nested.
     if (type === 'detail' && value.text() === undefined && value.value !== null) notes.need(value, '0.30')
     else read(value, type === 'detail' ? 'text' : type, notes)
   }

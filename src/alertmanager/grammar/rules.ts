@@ -10,11 +10,11 @@ type Rule = (entry: Entry, notes: Notes) => void
 const LABEL = /^[a-zA-Z_][a-zA-Z0-9_]*$/
 const RESERVED_FIELDS =
   'routing_key message_type state_message entity_display_name monitoring_tool entity_id entity_state'.split(' ')
-/** Prometheus/common 0.70, config/headers.go. */
+/** The reserved headers are listed in config/headers.go of prometheus/common 0.70. */
 const RESERVED_HEADERS =
   /^(?:authorization|host|content-(?:encoding|length|type)|user-agent|connection|keep-alive|proxy-auth(?:enticate|orization)|www-authenticate|accept-encoding|x-prometheus-(?:remote-(?:write|read)-version|scrape-timeout-seconds)|x-amz-(?:date|security-token|content-sha256))$/i
 
-/** What the keys of a structure demand of each other, beyond what structures.ts says. */
+/** Constraints between the keys of a structure that structures.ts cannot express. */
 export const RULES: Readonly<Record<string, Rule>> = {
   file(entry, notes) {
     if (entry.get('route').value !== undefined && entry.get('route').value !== null) return
@@ -86,7 +86,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     }
   },
   sns(entry, notes) {
-    // As it is written there: one of them or all three.
+    // Alertmanager accepts exactly one of these keys, or all three.
     const given = ['target_arn', 'topic_arn', 'phone_number'].filter((key) => has(entry, key)).length
     if (given % 2 === 1) return
     const sentence = `${nameOf(entry)} does not have exactly one of \`topic_arn\`, \`target_arn\` and \`phone_number\`.`
@@ -128,7 +128,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
 }
 
-/** `ProxyConfig.Validate` of prometheus/common, with keys that 0.26 brought. */
+/** Mirrors `ProxyConfig.Validate` in prometheus/common. These keys were added in Alertmanager 0.26. */
 function proxies(entry: Entry, notes: Notes): void {
   const fromEnvironment = entry.get('proxy_from_environment')
   const others = ['proxy_url', 'no_proxy'].filter((key) => has(entry, key))

@@ -1,19 +1,22 @@
 /**
- * Every structure of an alertmanager.yml, read from Alertmanager 0.25 to 0.34 (config/config.go, config/notifiers.go,
- * notify/*\/config.go, timeinterval/) and the releases of prometheus/common that they are built with (config/http_config.go).
+ * The schema of one structure in alertmanager.yml. The schemas are taken from Alertmanager 0.25 to 0.34
+ * (config/config.go, config/notifiers.go, each notifier's config.go, timeinterval/) and from the releases of
+ * prometheus/common that those versions use (config/http_config.go).
  */
 export type Structure = {
-  /** By the type of their values, with blanks between them; `key@0.28` is known since 0.28. */
+  /** Space-separated keys, grouped by the type of their values. `key@0.28` means that the key was added in 0.28. */
   readonly keys: Readonly<Record<string, string>>
-  /** Of each group one must be there; `global.` begins those that are written there for all. */
+  /** Groups of keys from which at least one key is required. The prefix `global.` refers to the global section. */
   readonly needs?: readonly string[]
-  /** Of each group only one may be there. */
+  /** Groups of mutually exclusive keys. */
   readonly onlyOne?: readonly string[]
 }
 
 const NOTIFIER = { flag: 'send_resolved', http: 'http_config' } as const
 
-/** Types of values besides the names of structures: see values.ts. `[x]` is a list, `{x}` a map by any keys. */
+/**
+ * A type is the name of a structure or a scalar type from values.ts. `[x]` is a list, and `{x}` is a map with any keys.
+ */
 export const STRUCTURES: Readonly<Record<string, Structure>> = {
   file: {
     keys: {

@@ -5,12 +5,12 @@ import { isTemplated, templateTrouble } from '../go/template.ts'
 import { parseGoUrl, webAddressTrouble } from '../go/url.ts'
 import { isLocation, rangeTrouble } from './calendar.ts'
 
-/** What is wrong with a value, to go on from its name, and what to write instead. */
+/** A problem with a value and its fix. `words` completes a sentence that starts with the name of the key. */
 export type Trouble = {
   readonly words: string
   readonly remedy: string
   readonly code?: FindingCode
-  /** Only an Alertmanager before this one refuses it. */
+  /** If this is set, only Alertmanager versions older than this one reject the value. */
   readonly since?: string
 }
 
@@ -23,13 +23,13 @@ const no = (words: string, remedy: string, code?: FindingCode): Trouble => ({
 })
 
 const WITH_UNIT = 'Write it with its unit: 30s, 5m, 4h or 1d12h.'
-/** time.ParseDuration of Go. */
+/** Matches the syntax of Go's `time.ParseDuration`. */
 const GO_DURATION = /^[-+]?(?:0|(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/
-/** Numbers of gopkg.in/yaml.v2 (resolve.go). */
+/** These patterns match the numbers of gopkg.in/yaml.v2 (resolve.go). */
 const WHOLE = /^[-+]?(?:0x[\da-f_]+|0o[0-7_]+|0b[01_]+|\d[\d_]*)$/i
 const NUMBER = /^[-+]?(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?$/i
 
-/** filepath.Match of Go, which goes through the whole pattern even where no file is like it. */
+/** Matches the syntax of Go's `filepath.Match`, which validates the whole pattern even if no file matches. */
 const GLOB = /^(?:[^[\\]|\\.|\[\^?(?:(?:\\.|[^\\\]-])(?:-(?:\\.|[^\\\]-]))?)+\])*$/s
 
 const isNumber = (text: string, entry: Entry) => entry.isUnquoted && (WHOLE.test(text) || NUMBER.test(text))
@@ -39,7 +39,7 @@ const address = (trouble: string | undefined) =>
     ? undefined
     : no(`is not a valid URL: ${trouble}`, 'Write the full URL, such as http://10.0.0.7:8000/path.', 'url-invalid')
 
-/** What a scalar must be, by the name of its type in structures.ts. */
+/** Validators for scalars, keyed by the type names that structures.ts uses. */
 export const VALUES: Readonly<Record<string, ValueType>> = {
   text: () => undefined,
   any: () => undefined,
@@ -74,7 +74,7 @@ export const VALUES: Readonly<Record<string, ValueType>> = {
         'url-invalid',
       )
     }
-    // Before, the braces went out as they are.
+    // Older versions send the braces literally.
     return { words: 'is a template', remedy: '', since: '0.31' }
   },
   files: (text) =>
@@ -100,7 +100,7 @@ function inCalendar(text: string, kind: Parameters<typeof rangeTrouble>[1]): Tro
   return trouble === undefined ? undefined : no(trouble.words, trouble.remedy, 'time-interval-invalid')
 }
 
-/** Since 0.27 any text is the name of a label, unless Alertmanager runs in classic mode. */
+/** Validates a label name. Since 0.27, any text is valid unless Alertmanager runs in classic mode. */
 export function labelTrouble(name: string): Trouble | undefined {
   if (/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name)) return undefined
   if (name === '') return no('is an empty name', 'Name a label, such as host.')

@@ -6,9 +6,9 @@ export type Service = {
   readonly name: string
   readonly image: string
   readonly line: number
-  /** Whether Compose builds its image or never pulls it. */
+  /** Whether Compose builds the service's image or is configured never to pull it. */
   readonly isLocal: boolean
-  /** An empty `file` means the same file. */
+  /** The service that this one extends. An empty `file` means the same file. */
   readonly base?: { readonly file: string; readonly service: string }
 }
 export type Include = { readonly path: string; readonly envFiles: readonly string[] }
@@ -40,7 +40,7 @@ export function imagesInCompose(
     const done = known.get(path)
     if (done !== undefined) return done
     const own = variablesOf([join(dirname(path), '.env')])
-    // This entry also ends a cycle.
+    // Caching this preliminary entry also breaks include cycles.
     known.set(path, [new Map(own)])
     const inherited = (users.get(path) ?? []).flatMap(({ path: user, envFiles }) =>
       environmentsOf(user)
@@ -59,7 +59,7 @@ export function imagesInCompose(
   }
   const all = [...files].flatMap(([path, { services }]) => services.map((service) => ({ path, service })))
   const built = new Set(all.filter(({ path, service }) => isLocal(path, service)).map(({ service }) => service.image))
-  // Files of one folder are often merged, by `-f` or as compose.override.yaml.
+  // Compose files in the same folder are often merged, with `-f` or as compose.override.yaml.
   const merged = Map.groupBy(all, ({ path, service }) => join(dirname(path), service.name))
   const doubtOf = (path: string, { name, image, base }: Service) => {
     if (base?.file && !files.has(resolve(path, '..', base.file))) return `${base.file} may build it`

@@ -2,7 +2,7 @@ import { expand, type Use, unsetIn, useOf } from './use.ts'
 
 type Instruction = { readonly name: string; readonly words: readonly string[]; readonly line: number }
 
-/** The images of `FROM`, `COPY --from` and `RUN --mount`, without the file's own stages. */
+/** Returns the images used by `FROM`, `COPY --from` and `RUN --mount`, excluding the file's own stages. */
 export function imagesInDockerfile(text: string): Use[] {
   const instructions = instructionsOf(text)
   const defaults = new Map<string, string>()
@@ -15,7 +15,7 @@ export function imagesInDockerfile(text: string): Use[] {
   ]
   let hasBegun = false
   for (const { name, words, line } of instructions) {
-    // Only an ARG before the first FROM can be used in one.
+    // A FROM instruction can use only an ARG that is declared before the first FROM.
     if (name === 'ARG' && !hasBegun) {
       for (const [key = '', ...value] of words.map((word) => word.split('='))) {
         nested.set(key, argumentsOf(value.join('=')))
@@ -29,7 +29,7 @@ export function imagesInDockerfile(text: string): Use[] {
     if (name === 'FROM') {
       const [written = '', , stage] = words.slice(flags.length)
       const image = expand(written, defaults)
-      // `ARG VERSION=""` leaves the value to --build-arg.
+      // An empty default such as `ARG VERSION=""` means that the value comes from --build-arg.
       const isIncomplete = /^$|^[/:]|:-|[:@]$/.test(image)
       if (!stages.has(image.toLowerCase()))
         bases.push({ ...useOf(isIncomplete ? written : image, line), defaulted: argumentsOf(written) })
@@ -38,14 +38,17 @@ export function imagesInDockerfile(text: string): Use[] {
     }
     for (const flag of flags) {
       const from = /^--(?:mount=(?:.*,)?)?from=([^,]+)/.exec(flag)?.[1]
-      // A bare word is a stage, its number, or a build context.
+      // A bare word names a stage, a stage number or a build context rather than an image.
       if (from !== undefined && /[:/@]/.test(from)) copied.push(useOf(from, line))
     }
   }
   return [...bases, ...copied]
 }
 
-/** Continued lines are joined. Comments and here-documents, where Python says `from` too, are left out. */
+/**
+ * Splits a Dockerfile into instructions and joins continued lines. It skips comments and here-documents, which may
+ * contain Python's `from`.
+ */
 function instructionsOf(text: string): Instruction[] {
   const continues = /^#\s*escape\s*=\s*`/im.test(text) ? '`' : '\\'
   const instructions: Instruction[] = []

@@ -30,7 +30,7 @@ spec: { jobTemplate: { initContainers: [{ image: b }, { image: c, imagePullPolic
   expect(found({ 'k.yml': text })).toEqual(['k.yml:3 a:1', 'k.yml:8 b', 'k.yml:8 c (skipped)', 'k.yml:12 d:1.10'])
 })
 
-test('a placeholder of a base counts only as each overlay replaces it', () => {
+test('a placeholder in a Kustomize base is checked only as each overlay replaces it', () => {
   expect(
     found({
       'base/pod.yaml': `${pod('app:0')}---\n${pod('side:1')}`,
@@ -92,7 +92,7 @@ test('a Dockerfile names images by its ARGs, and not by its stages or here-docum
   ])
 })
 
-test('patterns of policies, encrypted values and empty ARGs are skipped, not taken for invalid references', () => {
+test('policy patterns, encrypted values and empty ARGs are skipped rather than reported as invalid', () => {
   expect(
     found({
       Dockerfile: 'ARG NONE=""\nFROM $NONE\nFROM a:${NONE}-slim\nFROM ${NONE}b\nFROM c:',
@@ -109,7 +109,7 @@ test('patterns of policies, encrypted values and empty ARGs are skipped, not tak
   ])
 })
 
-test('Helm values are put together, and only the main image takes the version of the chart', () => {
+test('references are assembled from Helm values, and only the main image gets the chart version', () => {
   const values = `image: { registry: nas.lan, repository: app, tag: "" }
 db: { image: { repository: db, tag: null } }
 initImage: { repository: init, tag: 2 }
@@ -145,7 +145,7 @@ test('files from Windows are read, and pictures, packages and ignored folders ar
   expect(found(files)).toEqual(['a.yaml:3 a', 'b.Dockerfile:1 b'])
 })
 
-test('links are not followed, not even as .env', () => {
+test('symbolic links are not followed, even for .env', () => {
   const outside = folderWith({ secrets: 'TOKEN=hunter2', Dockerfile: 'FROM x' })
   const folder = folderWith({ 'c.yaml': 'services: { a: { image: a/$TOKEN } }' })
   symlinkSync(join(outside, 'secrets'), join(folder, '.env'))

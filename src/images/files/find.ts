@@ -10,7 +10,7 @@ import { type Mentions, mentionsIn } from './mentions.ts'
 import { type Use, useOf } from './use.ts'
 import { imagesInYaml, KUSTOMIZATION, type YamlImages } from './yaml.ts'
 
-/** A file or folder, and how to call it in messages. */
+/** A file or folder to search, with the name to show in messages. */
 export type Source = { readonly path: string; readonly name: string }
 export type Found = Use & { readonly file: string }
 
@@ -20,16 +20,16 @@ const DOCKERFILE = /^(?:Docker|Container)file(?:[-._].+)?$|(?:^|\.)(?:[Dd]ocker|
 const NOT_A_DOCKERFILE = /\.(?:dockerignore|md|ya?ml)$/
 const NOT_SEARCHED = new Set(['.git', '.cache', '.terraform', '.venv', 'node_modules'])
 
-/** Files that may name images, in formats that are searched by their words only. */
+/** Matches files that may mention images but are only scanned for words, not parsed. */
 const OTHER =
   /\.(?:json|jsonc|jsonnet|libsonnet|cue|toml|tf|tfvars|hcl|nomad|nix|sh|bash|mk|env|container|image|service|j2|jinja2?|tpl|tmpl|gotmpl|template|bu)$|^\.env|^(?:Make|Jenkins|Tilt|Earth|[Jj]ust)file$/
-/** The forms of `image:` in a template that pull exactly what the values say. */
+/** Matches the `image:` templates that pull exactly the image named in the chart's values. */
 const PLAIN_TEMPLATE =
   /^(?:\{\{\.Values[\w.]*\.registry\}\}\/)?\{\{\.Values[\w.]*\.(?:repository|image)\}\}(?::\{\{(?:default\.Chart\.AppVersion)?\.Values[\w.]*\.(?:tag|imageTag)(?:\|default\.Chart\.AppVersion)?\}\})?$|^\w[^{]*$/
 
 type File = Source & YamlImages
 
-/** Every image reference in the sources. Symbolic links inside them are not followed. */
+/** Returns every image reference in the sources. Symbolic links inside them are not followed. */
 export function findImages(
   sources: readonly Source[],
   isIgnored: (name: string) => boolean,
@@ -41,7 +41,7 @@ export function findImages(
     if (!existsSync(path)) return []
     return realpathSync(statSync(path).isDirectory() ? path : dirname(path))
   })
-  // A link or a path in a cloned repository could point to the watchdog's own secrets.
+  // Files outside the sources are never read, because a link or path in a clone could point to the watchdog's secrets.
   const beside = (path: string) => {
     if (!existsSync(path) || !statSync(path).isFile()) return ''
     const real = realpathSync(path)
@@ -100,7 +100,7 @@ export function findImages(
   return { found: [...found, ...unchecked(found, files, mentions)], unread }
 }
 
-/** Marks the references that another file may build, replace or give other variables. */
+/** Marks the references that another file may build, replace or expand with different variables. */
 function doubted(found: Found[], files: ReadonlyMap<string, File>, mentions: ReadonlyMap<string, Mentions>): Found[] {
   const setters = new Map<string, string[]>()
   const suppliers = new Map<string, string>()
@@ -125,7 +125,7 @@ function doubted(found: Found[], files: ReadonlyMap<string, File>, mentions: Rea
   })
 }
 
-/** Returns what looks like an image and was not understood as one. */
+/** Returns the words that look like image references but were not recognised by any parser. */
 function unchecked(found: Found[], files: ReadonlyMap<string, File>, mentions: ReadonlyMap<string, Mentions>): Found[] {
   const checked = new Set(found.map(({ text }) => text))
   const parsed = new Map([...files.values()].map((file) => [file.name, file]))
@@ -162,7 +162,10 @@ function readYaml(path: string, text: string, read: (path: string) => string): R
   return imagesInYaml({ name, text, beside, chartDoubt: () => chartDoubt(path, read) })
 }
 
-/** Templates are not rendered, so a file of values is taken at its word only if they use it in the plain way. */
+/**
+ * Returns why a chart may not pull the image that its values name. Templates are not rendered, so the values are
+ * trusted only if the templates use them unchanged.
+ */
 function chartDoubt(path: string, read: (path: string) => string): string | undefined {
   const folder = dirname(path)
   if (!existsSync(join(folder, 'Chart.yaml'))) return undefined
@@ -179,7 +182,7 @@ function chartDoubt(path: string, read: (path: string) => string): string | unde
   return isPlain ? undefined : 'the templates of the chart put the reference together in their own way'
 }
 
-/** A file that is searched for words only, such as a private .env, does not make the check incomplete. */
+/** Reads a file that is only scanned for words. An unreadable one, such as a private .env, does not fail the check. */
 function textIfReadable(path: string): string {
   try {
     return textOf(path)
@@ -192,7 +195,7 @@ function textOf(path: string): string {
   return decodeText(readWithin(path, MAX_FILE_BYTES)).replace(/\r\n?/g, '\n')
 }
 
-/** A base often names an image that does not exist, for its overlays to replace: only what comes out on top is used. */
+/** Applies Kustomize overlays and returns only the final references, because a base often names a placeholder image. */
 function kustomized(files: ReadonlyMap<string, File>): Found[] {
   const resourcesOf = ({ path, kustomization }: File) =>
     (kustomization?.resources ?? []).flatMap((resource) =>
@@ -209,7 +212,7 @@ function kustomized(files: ReadonlyMap<string, File>): Found[] {
   const build = (file: File): Found[] => {
     const known = built.get(file)
     if (known !== undefined) return known
-    // Ends a cycle.
+    // Caching an empty result first breaks cycles.
     built.set(file, [])
     const own = file.uses.map((use) => ({ ...use, file: file.name }))
     const patches = patchesOf(file)
@@ -238,7 +241,7 @@ function overridden(found: Found[], { name: file, kustomization }: File): Found[
     }
     const others = uses.filter(({ text }) => split(text).name !== name)
     const matching = new Set(uses.map(({ text }) => text).filter((text) => split(text).name === name))
-    // With a version of its own it also counts for a remote base, which is not read.
+    // An override that sets a version is checked even without a match, because it may apply to a remote base.
     return [...others, ...(newTag || digest ? [name] : [...matching]).map(change)]
   }, found)
 }

@@ -1,13 +1,13 @@
 import { split } from '../reference.ts'
 import type { Use } from './use.ts'
 
-/** The mentions of images in a file of any format, judged by its words alone. */
+/** The result of scanning a file of any format for words that relate to images. */
 export type Mentions = {
   /** Words that look like image references. */
   readonly uses: readonly Use[]
-  /** Variables that it sets, which may replace a default in another file. */
+  /** The variables that the file sets. They may override a default in another file. */
   readonly variables: readonly string[]
-  /** Names of images that it builds or replaces. */
+  /** The names of the images that the file builds or replaces. */
   readonly supplied: readonly string[]
 }
 
@@ -35,7 +35,7 @@ export function mentionsIn(text: string): Mentions {
     command = `${command.endsWith('\\') ? command.slice(0, MAX_WORD_LENGTH) : ''}${line.trimEnd()}`
     const [runs, builds] = [COMMAND.test(command), BUILDS.test(command)]
     for (const { 0: written, index: at } of line.matchAll(WORD)) {
-      // Lists and the `name:` and `value:` of a variable stand between a key and its image.
+      // List markers and a variable's `name:` and `value:` can appear between a key and its image.
       if (/^(?:-|:|name:|value:|default:?)$/.test(written) || written.length > MAX_WORD_LENGTH) continue
       const word = written.replace(/^docker:\/\//, '')
       const isNamed = IMAGE_KEY.test(before) || before === 'images:' || word !== written

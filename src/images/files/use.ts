@@ -1,12 +1,12 @@
-/** A reference as a file has it. */
+/** An image reference as it appears in a file. */
 export type Use = {
   readonly text: string
   readonly line: number
-  /** Why no registry is to be asked. It follows the reference in a sentence. */
+  /** Why the reference is not checked. The text completes a sentence that starts with the reference. */
   readonly skip?: string
-  /** Why another image may be pulled in its place. The registry is asked, but its "no" proves nothing. */
+  /** Why a different image may be pulled instead. The reference is still checked, but is never reported as missing. */
   readonly doubt?: string
-  /** Variables whose defaults it was put together with. */
+  /** The variables whose default values were used to build the reference. */
   readonly defaulted?: readonly string[]
 }
 
@@ -16,7 +16,7 @@ const VARIABLE = /\$(?:(\w+)|\{(\w+)(?:(:?)([-+?])([^${}]*))?\})/g
 const MAX_NESTING = 5
 const MAX_LENGTH = 1_000
 
-/** Fills in `$NAME`, `${NAME}` and the forms with `-`, `+` and `?` that Compose and Dockerfiles share. Unknown ones stay. */
+/** Expands `$NAME`, `${NAME}` and the `-`, `+` and `?` forms of Compose and Dockerfiles. Unknown variables are kept. */
 export function expand(text: string, variables: Variables): string {
   let expanded = text
   for (let depth = 0; depth < MAX_NESTING && expanded.length <= MAX_LENGTH; depth += 1) {

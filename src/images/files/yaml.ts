@@ -4,7 +4,7 @@ import { joined, split } from '../reference.ts'
 import type { Compose } from './compose.ts'
 import { type Use, useOf } from './use.ts'
 
-/** An entry of `images` in a kustomization: it changes the references of that name in the resources. */
+/** An entry of `images` in a kustomization, which rewrites the references with that name in the resources. */
 export type Override = Readonly<Record<'name' | 'newName' | 'newTag' | 'digest', string>> & { readonly line: number }
 export type Kustomization = {
   readonly resources: readonly string[]
@@ -18,15 +18,15 @@ export type Kustomization = {
 export type YamlFile = {
   readonly name: string
   readonly text: string
-  /** The text of another file in its folder; empty where there is none. */
+  /** Returns the text of another file in the same folder, or an empty string if it does not exist. */
   readonly beside: (name: string) => string
-  /** Why the chart in its folder may not pull images as its values name them. */
+  /** Returns why the chart in the same folder may not pull the images that its values name. */
   readonly chartDoubt: () => string | undefined
 }
 
 export const KUSTOMIZATION = /^kustomization\.ya?ml$|^Kustomization$/
 
-/** What people fill with keys of their own, and what describes fields instead of setting them. */
+/** These keys hold user-defined keys or describe fields, so an `image` key below them is not an image reference. */
 const NOT_IMAGES = new Set([
   'metadata',
   'labels',
@@ -51,7 +51,10 @@ export type YamlImages = {
   readonly replaced?: readonly string[]
 }
 
-/** The images of Kubernetes objects, Compose files, Helm values and GitHub workflows. `image` in other YAML is a picture. */
+/**
+ * Returns the images in Kubernetes objects, Compose files, Helm values and GitHub workflows. In other YAML files,
+ * `image` is assumed to be a picture.
+ */
 export function imagesInYaml(file: YamlFile): Result<YamlImages> {
   const read = documentsOf(file.text)
   if (!read.ok) {
@@ -109,7 +112,9 @@ function inWorkflow(root: Value): Use[] {
   ].map(({ text, line }) => useOf(text.replace('docker://', ''), line))
 }
 
-/** In the values of a chart a missing tag is the chart's to choose; elsewhere it is `latest`. */
+/**
+ * The defaults for incomplete references. In Helm values the chart supplies a missing tag; elsewhere it is `latest`.
+ */
 type Defaults = {
   readonly isChart: boolean
   readonly tag?: string
@@ -121,7 +126,7 @@ type Defaults = {
 function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Defaults {
   const chart = documentsOf(beside('Chart.yaml'))
   const version = chart.ok ? chart.documents[0]?.at('appVersion').text : undefined
-  // Another file of values gets what it leaves out from values.yaml.
+  // Other values files inherit omitted settings from values.yaml.
   const tag = /^values\.ya?ml$/.test(name) ? version : undefined
   const global = values.at('global')
   const hasRegistry = global.at('image').at('registry').text || global.at('registry').text || global.at('hub').text
@@ -129,7 +134,9 @@ function chartOf(values: Value, { name, beside, chartDoubt }: YamlFile): Default
   return { isChart: true, tag, registry: global.at('imageRegistry').text, doubt }
 }
 
-/** Anywhere in an object: operators, Flux and Argo CD keep images and whole Helm values in fields of their own. */
+/**
+ * Searches a whole object for images, because operators, Flux and Argo CD keep images and Helm values in custom fields.
+ */
 function inValues(holder: Value, outer: Defaults, isList = false): Use[] {
   const defaults = holder.at('enabled').isFalse ? { ...outer, doubt: 'its part of the chart is not enabled' } : outer
   return holder.entries().flatMap(([key, value]) => {
@@ -140,7 +147,7 @@ function inValues(holder: Value, outer: Defaults, isList = false): Use[] {
       return [inParts(repository, value, { ...defaults, isChart: true })]
     if (/image$/i.test(key) && tag.text && !value.at('image').text)
       return [useOf(`The tag ${tag.text}`, tag.line, 'belongs to an image that the chart names')]
-    // An alias is looked at where its anchor is. A chart's version is that of its main image only.
+    // An alias is skipped because its anchor is searched. The chart's version applies only to its main image.
     const isChart = defaults.isChart || key.startsWith('values')
     const isCustom = defaults.isCustom && !/containers$/i.test(key)
     return value.isAlias ? [] : inValues(value, { ...defaults, tag: undefined, isChart, isCustom }, key === 'images')
@@ -149,7 +156,7 @@ function inValues(holder: Value, outer: Defaults, isList = false): Use[] {
 
 function inParts(named: Value, parts: Value, defaults: Defaults): Use {
   if (parts.at('imagePullPolicy').text === 'Never') return useOf(named.text, named.line, 'is never pulled')
-  // Policies, such as Kyverno's, match images under the same key.
+  // Policies such as Kyverno's use the same key for patterns that match images.
   if (/[*?]|^!/.test(named.text)) return useOf(named.text, named.line, 'is a pattern')
   const written = split(named.text)
   if (!defaults.isChart) {
@@ -199,7 +206,7 @@ function documentsOf(text: string): Result<{ documents: Value[] }> {
     lineCounter: lines,
   })
   const [error] = documents.flatMap(({ errors }) => errors)
-  // The library's own message may quote the file, which may hold secrets.
+  // The library's error message is not used, because it may quote secrets from the file.
   if (error !== undefined) return { ok: false, sentence: `Line ${lines.linePos(error.pos[0]).line} is not valid YAML.` }
   const [anchors, targets] = [new Map<string, unknown>(), new Map<unknown, unknown>()]
   for (const document of documents) {
@@ -213,7 +220,7 @@ function documentsOf(text: string): Result<{ documents: Value[] }> {
 
 type Parsed = { readonly lines: LineCounter; readonly targets: ReadonlyMap<unknown, unknown> }
 
-/** A YAML value of any shape, with its line. What is not there is an empty value. */
+/** A YAML value of any type, with its line number. A missing value behaves like an empty one. */
 class Value {
   readonly #node: unknown
   readonly #parsed: Parsed
@@ -242,7 +249,7 @@ class Value {
     return this.#parsed.lines.linePos((isNode(this.#node) && this.#node.range?.[0]) || 0).line
   }
 
-  /** Of a map; of a list with empty keys. */
+  /** Returns the entries of a map, or the items of a list with empty keys. */
   entries(): [key: string, value: Value][] {
     const inner = (node: unknown) => new Value(node, this.#parsed)
     if (isMap(this.#node)) return this.#node.items.map(({ key, value }) => [inner(key).text, inner(value)])
@@ -253,7 +260,7 @@ class Value {
     return this.entries().map(([, value]) => value)
   }
 
-  /** Also from the maps that `<<` merges in. */
+  /** Looks up a key in this map and in the maps that `<<` merges into it. */
   at(key: string, depth = 0): Value {
     const own = new Value(isMap(this.#node) ? this.#node.get(key, true) : undefined, this.#parsed)
     if (own.exists || key === '<<' || depth === MAX_MERGE_DEPTH || !isMap(this.#node)) return own

@@ -6,7 +6,7 @@ import { fromUrl, schema } from './driver.ts'
 const MIN = { servers: ['http://10.0.0.5:9093/'] }
 
 describe('settings', () => {
-  it('need an address', () => {
+  it('an Alertmanager channel needs only a server address', () => {
     expect(schema.parse(MIN)).toEqual({ servers: ['http://10.0.0.5:9093'], timeout: 10_000, firingFor: 300_000 })
     expect(schema.parse({ ...MIN, token: { env: 'TOKEN' } }).token?.toString()).toBe('secret from environment TOKEN')
   })
@@ -25,11 +25,11 @@ describe('settings', () => {
     [{ firingFor: '1m' }],
     [{ firingFor: '30d' }],
     [{ receiver: 'x' }],
-  ])('%j are none', (wrong) => {
+  ])('the Alertmanager settings %j are rejected', (wrong) => {
     expect(schema.safeParse({ ...MIN, ...wrong }).success).toBe(false)
   })
 
-  it('describe every key, and can be extended by what belongs to every channel', () => {
+  it('every Alertmanager setting has a description, and the common channel settings can be added', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
     expect(Object.keys(properties)).toContain('tls')
     for (const [key, value] of Object.entries(properties)) expect(value, key).toHaveProperty('description')
@@ -40,7 +40,7 @@ describe('settings', () => {
 describe('a short URL', () => {
   const read = (text: string) => fromUrl(new URL(text))
 
-  it('gives the same settings', () => {
+  it('an Alertmanager short URL gives the equivalent settings', () => {
     expect(read('alertmanager://am.lan:9093')).toMatchObject({
       ok: true,
       settings: { servers: ['http://am.lan:9093'] },
@@ -64,7 +64,7 @@ describe('a short URL', () => {
     'alertmanager://me:hunter2%zz@am.lan',
     'alertmanager://me:hunter2@am.lan?x=hunter2',
     'alertmanager:///hunter2',
-  ])('%s says what is wrong, and no secret', (text) => {
+  ])('the invalid short URL %s is explained without revealing a secret', (text) => {
     const found = read(text)
     expect(found.ok).toBe(false)
     expect(JSON.stringify(found)).not.toContain('hunter2')

@@ -11,7 +11,7 @@ const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const MAX_SERVERS = 8
 
-/** What a short URL gives, too. */
+/** The settings that are not secret. They are also used to validate a short URL. */
 const inTheOpen = {
   servers: z
     .array(serverAddress())
@@ -41,7 +41,7 @@ const inTheOpen = {
 
 const openSchema = z.strictObject(inTheOpen)
 
-/** The `alertmanager` part of a channel in the configuration. */
+/** The configuration of an `alertmanager` channel. */
 export const schema = z
   .strictObject({
     ...inTheOpen,
@@ -63,11 +63,11 @@ export const schema = z
 
 export type AlertmanagerSettings = SettingsOf<typeof schema>
 
-/** A Prometheus Alertmanager, which then routes our alerts as those of Prometheus. */
+/** The channel driver for Prometheus Alertmanager, which routes the watchdog's alerts like those from Prometheus. */
 export const alertmanagerDriver = {
   type: 'alertmanager',
   schema,
-  // It has no limit of its own; this only keeps a storm from coming as a single burst.
+  // Alertmanager has no rate limit. This limit only spreads out an alert storm.
   rate: { burst: 100, refillMs: 100 },
   loops: true,
   schemes: ['alertmanager', 'alertmanagers'],
@@ -78,7 +78,7 @@ export const alertmanagerDriver = {
   },
 } satisfies ChannelDriver<AlertmanagerSettings>
 
-/** `alertmanager://user:password@host:9093/path` over http, `alertmanagers://` over https. */
+/** Parses `alertmanager://user:password@host:9093/path`, which uses http, or `alertmanagers://`, which uses https. */
 export function fromUrl(url: URL): FromUrl<AlertmanagerSettings> {
   if (url.search !== '' || url.hash !== '') return wrong('nothing is expected after the path')
   if (url.host === '') return wrong('the host of an Alertmanager is expected')

@@ -34,7 +34,7 @@ async function send(
 }
 
 describe('pushing', () => {
-  it('hands over all alerts of a message in one call, with the labels as they are', async () => {
+  it('all alerts of a message are pushed in one request with their labels unchanged', async () => {
     const { manners, server } = await alertmanager()
     const other = sampleAlert({
       fingerprint: '0',
@@ -46,7 +46,7 @@ describe('pushing', () => {
     expect([...manners.alerts.values()].map(({ labels }) => labels)).toEqual([sampleAlert().labels, other.labels])
   })
 
-  it('reports the end of an alert, and again that it fires', async () => {
+  it('an alert is pushed when it resolves and when it fires again', async () => {
     const { manners, server } = await alertmanager()
     const ends = () => [...manners.alerts.values()].map(({ endsMs, startsMs }) => endsMs - startsMs)
     await send(
@@ -61,13 +61,13 @@ describe('pushing', () => {
     expect(ends()).toEqual([900_000])
   })
 
-  it('asks nobody where there is nothing to report', async () => {
+  it('a message without alerts causes no request', async () => {
     const { server } = await alertmanager()
     expect(await send([server.url], {}, sampleMessage({ alerts: [] }))).toEqual({ ok: true })
     expect(server.requests).toEqual([])
   })
 
-  it('shows its credentials to the server, and in no outcome', async () => {
+  it('credentials are sent to the server but appear in no outcome', async () => {
     const { manners, server } = await alertmanager()
     const basic = `Basic ${Buffer.from('me:hunter2').toString('base64')}`
     manners.authorization = basic
@@ -83,13 +83,13 @@ describe('pushing', () => {
 })
 
 describe('a cluster', () => {
-  it('gets every alert on every server', async () => {
+  it('every Alertmanager of a cluster receives every alert', async () => {
     const [a, b] = [await alertmanager(), await alertmanager()]
     expect(await send([a.server.url, b.server.url])).not.toHaveProperty('note')
     expect([a.manners.alerts.size, b.manners.alerts.size]).toEqual([1, 1])
   })
 
-  it('took it where one did, and it is said that the other did not', async () => {
+  it('delivery succeeds if one server accepts it, with a note about the other', async () => {
     const [a, b] = [await alertmanager(), await alertmanager()]
     a.server.mode = 'error'
     const host = new URL(a.server.url).host
@@ -100,7 +100,7 @@ describe('a cluster', () => {
     expect(b.manners.alerts.size).toBe(1)
   })
 
-  it('keeps nobody waiting for one that does not answer, and gives it up when the channel is closed', async () => {
+  it('a hanging server does not delay delivery and is abandoned when the channel closes', async () => {
     const [a, b] = [await alertmanager(), await alertmanager()]
     a.server.mode = 'hang'
     const am = await channel([a.server.url, b.server.url])
@@ -115,7 +115,7 @@ describe('a cluster', () => {
     await expect.poll(() => slow?.send({ message, plain: false }, never)).toMatchObject({ code: 'aborted' })
   })
 
-  it('never throws, since nobody may be waiting for it', async () => {
+  it('a push never throws, because the caller may not be awaiting it', async () => {
     const { server } = await alertmanager()
     const [only] = (await channel([server.url])).servers
     const message = sampleMessage({ alerts: [sampleAlert({ labels: null as never })] })
@@ -123,7 +123,7 @@ describe('a cluster', () => {
     expect(await only?.send({ message: sampleMessage(), plain: false }, never)).toEqual({ ok: true })
   })
 
-  it('makes the calls of each server one after the other, since the last word counts', async () => {
+  it('requests to each server are sent sequentially, because the last push wins', async () => {
     const { manners, server } = await alertmanager()
     server.mode = 'slow'
     server.slowMs = 50
@@ -135,7 +135,7 @@ describe('a cluster', () => {
     expect([...manners.alerts.values()].map(({ endsMs, startsMs }) => endsMs - startsMs)).toEqual([900_000])
   })
 
-  it('did not where none did: the refusal that may end counts', async () => {
+  it('if all servers fail, the most retryable failure is returned', async () => {
     const [a, b] = [await alertmanager(), await alertmanager()]
     a.server.mode = 'not-found'
     b.server.mode = 'lost'
@@ -149,7 +149,7 @@ describe('a cluster', () => {
   })
 })
 
-describe('a server that does not take it', () => {
+describe('a failing server', () => {
   it.each([
     ['ratelimit', { code: 'rate-limited', advice: 'later', retryAfterMs: 1_000, mayHaveArrived: false }],
     ['error', { code: 'server-error', advice: 'later' }],
@@ -157,7 +157,7 @@ describe('a server that does not take it', () => {
     ['reset', { code: 'unreachable', advice: 'later', mayHaveArrived: true }],
     ['hang', { code: 'timeout', advice: 'later', mayHaveArrived: true }],
     ['lost', { code: 'unreachable', advice: 'later', mayHaveArrived: true }],
-  ] as const)('%s', async (mode, expected) => {
+  ] as const)('the Alertmanager fault %s is classified', async (mode, expected) => {
     const { server } = await alertmanager()
     server.mode = mode
     expect(await send([server.url], { timeout: mode === 'hang' ? 300 : 20_000 })).toMatchObject({
@@ -166,14 +166,14 @@ describe('a server that does not take it', () => {
     })
   })
 
-  it('is slow, and that is all', async () => {
+  it('a slow Alertmanager still succeeds', async () => {
     const { server } = await alertmanager()
     server.mode = 'slow'
     server.slowMs = 50
     expect(await send([server.url])).toMatchObject({ ok: true })
   })
 
-  it('nobody is there', async () => {
+  it('a closed Alertmanager port is reported as unreachable', async () => {
     expect(await send([`http://127.0.0.1:${await closedPort()}`])).toMatchObject({
       code: 'unreachable',
       advice: 'later',
@@ -181,7 +181,7 @@ describe('a server that does not take it', () => {
     })
   })
 
-  it('redirects: that is a wrong address, and nothing is followed', async () => {
+  it('a redirect from Alertmanager is not followed and counts as a wrong address', async () => {
     const elsewhere = await alertmanager()
     const server = await ChannelServer.open({
       name: 'redirect',
@@ -193,7 +193,7 @@ describe('a server that does not take it', () => {
     expect(elsewhere.server.requests).toEqual([])
   })
 
-  it('finds one alert wrong: the others are taken, and the plain form is tried', async () => {
+  it('if Alertmanager rejects one alert, it keeps the others and the plain form is tried', async () => {
     const server = await ChannelServer.open({
       name: 'picky',
       reply: () => ({ status: 400, body: '"invalid label set"' }),
@@ -206,7 +206,7 @@ describe('a server that does not take it', () => {
     expect(await am.send({ message, plain: true }, never)).toMatchObject({ code: 'rejected', advice: 'never' })
   })
 
-  it('is given up', async () => {
+  it('a push ends when it is aborted', async () => {
     const { server } = await alertmanager()
     server.mode = 'hang'
     const abort = new AbortController()
@@ -217,7 +217,7 @@ describe('a server that does not take it', () => {
 })
 
 describe('reading back', () => {
-  it('finds the alert that was pushed, on whichever server', async () => {
+  it('readBack finds a pushed alert on any server', async () => {
     const [a, b] = [await alertmanager(), await alertmanager()]
     const am = await channel([a.server.url, b.server.url])
     a.server.mode = 'error'

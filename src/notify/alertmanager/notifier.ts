@@ -10,14 +10,14 @@ import { identityOf, type Postable, postables } from './postable.ts'
 type Refused = Extract<SendOutcome, { ok: false }>
 
 const WORST_LAST: readonly Refused['advice'][] = ['later', 'plain', 'anew', 'never']
-/** Once one server has it, the others that seem healthy have this long to say so, too. */
+/** How long to wait for the other healthy servers after one server has accepted the alerts. */
 const OTHERS_MS = 250
 
 /**
- * Hands alerts to Alertmanager (`POST /api/v2/alerts`), which routes them as it does with those of Prometheus. All
- * servers get them, since an Alertmanager passes on what it notified, but never an alert; one that took them is success,
- * and whoever is slow keeps nobody waiting (as `sendLoop` of Prometheus' notifier/sendloop.go). Pushing again is harmless: an
- * alert is known by its labels.
+ * Pushes alerts to Alertmanager (`POST /api/v2/alerts`). It sends them to every server, because Alertmanagers share
+ * their notification log but not their alerts. Delivery succeeds if any server accepts them, and a slow server does not
+ * delay the others (like `sendLoop` in Prometheus's notifier/sendloop.go). Pushing again is harmless, because an alert
+ * is identified by its labels.
  */
 export class AlertmanagerNotifier implements Notifier {
   readonly name: string
@@ -35,7 +35,7 @@ export class AlertmanagerNotifier implements Notifier {
     this.servers = settings.servers.map((url) => new AlertmanagerServer(url, settings, around, this.#closing.signal))
   }
 
-  /** `ref` is by what the first alert is found again. */
+  /** Sends the message. The returned `ref` identifies its first alert. */
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     const { message, plain } = request
     const [first] = postables(message, { nowMs: this.#around.nowMs(), firingForMs: this.#settings.firingFor, plain })
@@ -48,7 +48,7 @@ export class AlertmanagerNotifier implements Notifier {
       return outcome
     })
     await firstTaken(calls)
-    // Whoever tries a channel wants to know of each server.
+    // A drill or test waits for every server, so that it can report on each of them.
     const isTry = message.kind === 'drill' || message.kind === 'test'
     const awaited = Promise.all(calls.filter((_, at) => isTry || readyBefore[at]))
     const ended = new AbortController()
@@ -57,7 +57,7 @@ export class AlertmanagerNotifier implements Notifier {
     return this.#together(outcomes, JSON.stringify(identityOf(first)))
   }
 
-  /** Whether any of the servers has the alert. One that has been resolved is soon forgotten. */
+  /** Checks whether any server has the alert. Alertmanager forgets resolved alerts quickly. */
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
     const { alertname, fingerprint } = parseJsonObject(ref) ?? {}
     if (typeof alertname !== 'string') return { ok: false, sentence: 'the message has no usable id' }
@@ -76,13 +76,16 @@ export class AlertmanagerNotifier implements Notifier {
     }
   }
 
-  /** Calls under way are cancelled. */
+  /** Cancels the requests that are in flight. */
   close(): Promise<void> {
     this.#closing.abort()
     return Promise.resolve()
   }
 
-  /** One that took it is enough; else the refusal that leaves most hope. */
+  /**
+   * Combines the outcomes. It succeeds if any server accepted the alerts, and otherwise returns the most retryable
+   * failure.
+   */
   #together(outcomes: readonly (SendOutcome | undefined)[], ref: string): SendOutcome {
     const of = (at: number) => (this.servers.length === 1 ? '' : `${this.servers[at]?.name}: `)
     const refusals = outcomes.flatMap((outcome, at) =>
@@ -100,13 +103,13 @@ export class AlertmanagerNotifier implements Notifier {
   }
 }
 
-/** Resolves once one of them has taken it, or all have ended. */
+/** Resolves when one request has succeeded or all of them have finished. */
 function firstTaken(calls: readonly Promise<SendOutcome>[]): Promise<unknown> {
   const taken = calls.map((call) => new Promise((resolve) => void call.then(({ ok }) => ok && resolve(ok))))
   return Promise.race([...taken, Promise.all(calls)])
 }
 
-/** The fingerprints of an answer to `GET /alerts`. */
+/** Returns the alert fingerprints in a response to `GET /alerts`. */
 function alertsIn(answer: HttpAnswer | HttpFailure): readonly unknown[] | undefined {
   if (!answer.ok || answer.status !== 200) return undefined
   const alerts = parseJson(answer.text)
@@ -114,12 +117,12 @@ function alertsIn(answer: HttpAnswer | HttpFailure): readonly unknown[] | undefi
   return alerts.map((alert: { fingerprint?: unknown } | null) => alert?.fingerprint)
 }
 
-/** As a matcher of Alertmanager takes a value. */
+/** Quotes a value for use in an Alertmanager matcher. */
 function quoted(value: string): string {
   return `"${value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`
 }
 
-/** The network and the time as a test may give them. */
+/** The HTTP client and clock, which tests can replace. */
 type Surroundings = {
   readonly call: (call: HttpCall) => Promise<HttpAnswer | HttpFailure>
   readonly nowMs: () => number
@@ -132,15 +135,17 @@ const REAL: Surroundings = {
 }
 
 const MAX_BYTES_OF_ALERTS = 4 * 1024 * 1024
-/** Calls that wait for one that is slow. Whatever is more is missed, and sent once it answers. */
+/**
+ * The number of requests that may queue behind a slow one. Further ones count as missed and are sent after it responds.
+ */
 const MAX_WAITING = 2
-/** `Date` has whole seconds, and an answer takes its time: clocks that are closer than this agree. */
+/** Smaller clock differences are ignored, because the `Date` header has whole seconds and responses take time. */
 const CLOCKS_AGREE_MS = 30_000
 
 /**
- * One Alertmanager. Its calls are made one after the other, since of what is pushed about an alert the last word counts. The
- * end of an alert is compared to its own clock, so that times are given by that: a Raspberry Pi that starts without the network
- * is hours late, and all that it said would be over already.
+ * A client for one Alertmanager. Requests are sent sequentially, because the last push for an alert wins. Times are
+ * converted to the server's clock, against which it compares an alert's end. Otherwise a Raspberry Pi that boots
+ * without a network and runs hours behind would push alerts that have already ended.
  */
 class AlertmanagerServer implements StateServer {
   readonly name: string
@@ -174,7 +179,7 @@ class AlertmanagerServer implements StateServer {
     return this.#trouble
   }
 
-  /** Nothing is under way, and it took the last call. */
+  /** Whether no request is in flight and the last request succeeded. */
   get isReady(): boolean {
     return this.#waiting === 0 && this.#trouble === undefined
   }
@@ -187,7 +192,7 @@ class AlertmanagerServer implements StateServer {
     this.#waiting += 1
     const sent = this.#last
       .then(() => withSecrets(() => this.#post(request, AbortSignal.any([signal, this.#closing]))))
-      // An internal error. Nobody may be waiting for this call any more who would hear of it.
+      // An internal error becomes an outcome, because the caller may no longer be awaiting this request.
       .catch((error) =>
         refused('agent-failed', 'later', `the integration failed: ${error?.name}`, { mayHaveArrived: true }),
       )
@@ -215,7 +220,7 @@ class AlertmanagerServer implements StateServer {
 
   async #post(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     const answer = await this.#push(request, signal)
-    // It took every end for one that has passed, or for one that is far ahead.
+    // If the clock offset changed, the server saw wrong end times, so the alerts are pushed again.
     return this.#learnClock(answer)
       ? this.#outcomeOf(await this.#push(request, signal), request)
       : this.#outcomeOf(answer, request)
@@ -228,7 +233,7 @@ class AlertmanagerServer implements StateServer {
     return this.ask('/alerts', { method: 'POST', body: JSON.stringify(alerts), headers, signal })
   }
 
-  /** Answers whether its clock is not where it was thought to be. */
+  /** Updates the estimate of the server's clock offset and reports whether it changed. */
   #learnClock(answer: HttpAnswer | HttpFailure): boolean {
     const date = answer.ok ? answer.headers.date : undefined
     const aheadMs = typeof date === 'string' ? Date.parse(date) - this.#around.nowMs() : Number.NaN
@@ -246,12 +251,12 @@ class AlertmanagerServer implements StateServer {
   }
 }
 
-/** One of the alerts is what it does not like. */
+/** Reports whether the failure was caused by the content of an alert rather than by the server. */
 function isOfAlert({ advice, code }: Extract<SendOutcome, { ok: false }>, { plain }: SendRequest): boolean {
   return advice === 'plain' || (plain && (code === 'rejected' || code === 'too-large'))
 }
 
-/** Throws `SecretMissing`. */
+/** Returns the authorization header and the secrets in it. Throws `SecretMissing` if a secret is unreadable. */
 function credentialsOf({ user, password, token }: AlertmanagerSettings): {
   readonly header: Record<string, string>
   readonly secrets: readonly string[]

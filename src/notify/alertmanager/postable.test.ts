@@ -14,7 +14,7 @@ const only = (message: Parameters<typeof sampleMessage>[0], options = OPTIONS) =
 }
 
 describe('labels', () => {
-  it('in order pass exactly as they are, and so does the fingerprint', () => {
+  it('valid labels and their fingerprint pass through unchanged', () => {
     const name = fc.stringMatching(/^[A-Za-z_][A-Za-z0-9_]{0,20}$/)
     fc.assert(
       fc.property(
@@ -29,7 +29,7 @@ describe('labels', () => {
     )
   })
 
-  it('otherwise get a name that is taken, and none of them is lost', () => {
+  it('invalid label names are sanitized without losing a value', () => {
     expect(acceptable({ 'a.b': '1', a_b: '2', 'a-b': '3', '1': '4', '': '5', ü: '6', empty: '' })).toEqual({
       a_b: '2',
       a_b_2: '1',
@@ -50,14 +50,14 @@ describe('labels', () => {
     )
   })
 
-  it('may be called as what every object has', () => {
+  it('a label may have the name of an Object property', () => {
     const labels = JSON.parse('{"__proto__":"x","constructor":"y"}')
     expect(Object.entries(acceptable(labels))).toEqual(Object.entries(labels))
   })
 })
 
-describe('what is posted', () => {
-  it('of a firing alert has an end that lies ahead, since without one Alertmanager resolves it soon', () => {
+describe('posted alerts', () => {
+  it('a firing alert has an end in the future, so that Alertmanager does not resolve it early', () => {
     const alert = sampleAlert({ link: 'https://example.org/a?b=c d' })
     expect(only({ alerts: [alert] })).toEqual({
       labels: alert.labels,
@@ -72,7 +72,7 @@ describe('what is posted', () => {
     })
   })
 
-  it('of a resolved one its end, which is neither before its beginning nor ahead of now', () => {
+  it('a resolved alert ends neither before its start nor in the future', () => {
     const resolved = (own: object) => only({ alerts: [sampleAlert({ status: 'resolved', event: 'resolved', ...own })] })
     expect(resolved({ endsMs: NOW - HOUR / 2 }).endsAt).toBe('2026-03-01T02:30:00.000Z')
     expect(resolved({}).endsAt).toBe('2026-03-01T03:00:00.000Z')
@@ -80,7 +80,7 @@ describe('what is posted', () => {
     expect(resolved({ endsMs: NOW - 9 * HOUR }).endsAt).toBe('2026-03-01T02:10:00.000Z')
   })
 
-  it('of a notice ends by itself, also where it is sent late, and no other one takes its place', () => {
+  it('a notice expires by itself even if sent late, and does not replace another notice', () => {
     const notice = sampleAlert({ status: 'notice', event: 'notice', startsMs: NOW - 9 * HOUR })
     expect(only({ alerts: [notice] })).toMatchObject({
       labels: { ...notice.labels, watchdog_occurrence: '2026-02-28T18:00:00.000Z' },
@@ -91,7 +91,7 @@ describe('what is posted', () => {
     expect(only({ alerts: [again] }).endsAt).toBe('2026-03-01T02:59:00.000Z')
   })
 
-  it('of what was over before anybody was notified fires for a while, and says so', () => {
+  it('an alert that resolved before it was sent fires briefly and mentions its times', () => {
     const state = { isMoment: true, forMs: 900_000 }
     const late = sampleAlert({ status: 'resolved', event: 'resolved', endsMs: NOW - HOUR / 2, state })
     expect(only({ alerts: [late] })).toMatchObject({
@@ -101,14 +101,14 @@ describe('what is posted', () => {
     })
   })
 
-  it('has a begin that no clock takes for an end', () => {
+  it('the start of an alert is never so far ahead that it breaks the end time', () => {
     const ahead = sampleAlert({ startsMs: NOW + HOUR })
     expect(only({ alerts: [ahead] })).toMatchObject({ startsAt: '2026-03-01T03:00:00.000Z' })
     const over = { ...ahead, status: 'resolved', event: 'resolved', endsMs: NOW + HOUR } as const
     expect(only({ alerts: [over] })).toMatchObject({ endsAt: '2026-03-01T03:00:00.000Z' })
   })
 
-  it('of a drill and of a test is one alert that is known by the key', () => {
+  it('a drill or test is posted as one alert that carries the message key', () => {
     expect(only({ kind: 'drill', key: 'd7', title: 'Daily drill', alerts: [] })).toEqual({
       labels: { alertname: 'WatchdogDrill', drill_id: 'd7', severity: 'drill' },
       annotations: { summary: 'Daily drill (from watchdog)' },
@@ -122,12 +122,12 @@ describe('what is posted', () => {
     })
   })
 
-  it('of a digest is every alert', () => {
+  it('a digest is posted as all of its alerts', () => {
     const alerts = [sampleAlert(), sampleAlert({ labels: { alertname: 'Other' } })]
     expect(postables(sampleMessage({ kind: 'digest', alerts }), OPTIONS)).toHaveLength(2)
   })
 
-  it('has times that can be written, whatever they were', () => {
+  it('invalid timestamps are replaced by ones that can be serialized', () => {
     for (const startsMs of [Number.NaN, -1, 8.7e15, Number.POSITIVE_INFINITY]) {
       for (const status of ['firing', 'resolved', 'notice'] as const) {
         const { startsAt, endsAt } = only({ alerts: [sampleAlert({ status, startsMs, endsMs: startsMs })] })
@@ -136,13 +136,13 @@ describe('what is posted', () => {
     }
   })
 
-  it('has an address only where that is one of a web page', () => {
+  it('the generator URL is set only for a web URL', () => {
     for (const link of ['javascript:alert(1)', 'not a url', 'https://bank@elsewhere/']) {
       expect(only({ alerts: [sampleAlert({ link })] }).generatorURL).toBeUndefined()
     }
   })
 
-  it('is the least in the plain form', () => {
+  it('the plain form contains only the minimum', () => {
     const alert = sampleAlert({ summary: `long\n${'x'.repeat(500)}`, link: 'https://example.org/' })
     const plain = only({ alerts: [alert] }, { ...OPTIONS, plain: true })
     expect(Object.keys(JSON.parse(JSON.stringify(plain)))).toEqual(['labels', 'annotations', 'startsAt', 'endsAt'])

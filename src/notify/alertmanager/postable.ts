@@ -5,7 +5,7 @@ import type { Message, MessageAlert } from '../../ports/notifier.ts'
 import { webAddress } from '../links.ts'
 import { cut, isMoment, oneLine, times } from '../wording.ts'
 
-/** `postableAlert` of Alertmanager's API v2 (api/v2/openapi.yaml). */
+/** The `postableAlert` type of Alertmanager's API v2 (api/v2/openapi.yaml). */
 export type Postable = {
   readonly labels: Labels
   readonly annotations: Labels
@@ -15,24 +15,26 @@ export type Postable = {
 }
 
 /**
- * Something that is over when it is sent, as Alertmanager has no word for that: an alert that ends by itself, later than the
- * next look at its group (`group_interval`, 5 min where nothing else is said).
+ * How long a one-off notice fires. Alertmanager has no notices, so one is sent as an alert that expires after its
+ * group's next evaluation (`group_interval`, 5 min by default).
  */
 const NOTICE_MS = 900_000
 const MAX_PLAIN = 200
-/** A clock that is merely not quite right. */
+/** The clock skew that is tolerated for start times in the future. */
 const AHEAD_MS = 30_000
 
 export type PostOptions = {
-  /** By the clock of the server that it goes to. */
+  /** The current time on the receiving server's clock. */
   readonly nowMs: number
-  /** How long a firing alert fires for if it is not pushed again. */
+  /** How long a firing alert stays active if it is not pushed again. */
   readonly firingForMs: number
-  /** Only what cannot be refused: no address, one annotation. */
+  /** Whether to send a minimal form that cannot be rejected, with no URL and a single annotation. */
   readonly plain: boolean
 }
 
-/** All alerts of a message. A drill and a test are one alert each, by which they are known when they come back. */
+/**
+ * Converts a message to Alertmanager alerts. A drill or test becomes one alert that is recognised if it is routed back.
+ */
 export function postables(message: Message, options: PostOptions): readonly Postable[] {
   const { kind, key, severity } = message
   if (kind === 'drill')
@@ -41,7 +43,7 @@ export function postables(message: Message, options: PostOptions): readonly Post
   return message.alerts.map((alert) => postable(alert, message, options))
 }
 
-/** By which one of them is found again. */
+/** Returns the fields that are needed to look up the alert later. */
 export function identityOf({ labels }: Postable): { readonly alertname: string; readonly fingerprint: string } {
   return { alertname: labels.alertname ?? '', fingerprint: fingerprintOf(labels) }
 }
@@ -58,7 +60,7 @@ function postable(alert: MessageAlert, message: Message, { nowMs, firingForMs, p
   const startsMs = begunMs > nowMs + AHEAD_MS ? nowMs : begunMs
   const forMs = state?.forMs ?? (isOnce ? NOTICE_MS : firingForMs)
   const fires = isOnce || status === 'firing'
-  // An end before the beginning is refused, and one that lies ahead of Alertmanager's clock is no end.
+  // Alertmanager rejects an end before the start, and treats an end in the future as still firing.
   const endsMs = Math.max(startsMs, fires ? nowMs + forMs : Math.min(alert.endsMs ?? nowMs, nowMs))
   const address = plain ? undefined : (webAddress(alert.link) ?? webAddress(alert.pageUrl))
   const isLate = isOnce && status === 'resolved'
@@ -87,9 +89,9 @@ function iso(ms: number): string {
 }
 
 /**
- * Labels or annotations that every Alertmanager takes: names of letters, digits and underscores, as it was the rule until
- * 0.28 and is still the default of many; no empty values, which it would drop. What is in order already is passed exactly
- * as it is, so that an alert comes back with the fingerprint that it left with.
+ * Sanitizes labels or annotations for every Alertmanager version. Names may contain only letters, digits and
+ * underscores, which was required until 0.28 and is still a common default. Empty values are dropped, as Alertmanager
+ * would do. Valid labels are left unchanged, so that an alert keeps its fingerprint if it is routed back.
  */
 export function acceptable(labels: Labels): Record<string, string> {
   const taken = new Map<string, string>()
@@ -108,7 +110,7 @@ function nameOf(text: string): string {
   return isName(name) ? name : `_${name}`
 }
 
-/** Two names may become one: neither of their values may be lost. */
+/** Returns an unused name, so that no value is lost if two names are equal after sanitizing. */
 function freeName(name: string, taken: ReadonlyMap<string, string>): string {
   let free = name
   for (let count = 2; taken.has(free); count += 1) free = `${name}_${count}`

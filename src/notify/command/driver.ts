@@ -36,8 +36,8 @@ export const schema = z.strictObject({
 export type CommandSettings = SettingsOf<typeof schema>
 
 /**
- * Your own program as a channel. It runs on this machine, so it counts as a local channel unless its configuration says
- * otherwise: a siren or a modem works when the uplink does not.
+ * The channel driver that runs a user's program. It counts as a local channel by default, because a siren or a modem on
+ * this machine still works when the uplink is down.
  */
 export const commandChannelDriver = {
   type: 'command',

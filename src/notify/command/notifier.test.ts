@@ -38,7 +38,7 @@ const rich: SendRequest = { message: sampleMessage(), plain: false }
 const written = (name: string) => readFileSync(join(dir, name), 'utf8')
 
 describe('a program that works', () => {
-  it('gets the message as JSON, its arguments as they stand, and a few variables', async () => {
+  it('the program receives the message as JSON, its arguments unchanged and a few variables', async () => {
     const siren = await channel(
       'cat > $dir/stdin; printf "%s|" "$@" > $dir/args; env | grep ^WATCHDOG_ | sort > $dir/env',
     )
@@ -60,14 +60,14 @@ describe('a program that works', () => {
     ])
   })
 
-  it('need not read what it gets, however much it is', async () => {
+  it('the program does not have to read its input, however large it is', async () => {
     const alerts = Array.from({ length: 500 }, () => sampleAlert({ description: 'x'.repeat(10_000) }))
     expect(await (await channel('exit 0')).send({ message: sampleMessage({ alerts }), plain: false }, never)).toEqual({
       ok: true,
     })
   })
 
-  it('may print without end', async () => {
+  it('the program may print any amount of output', async () => {
     expect(
       await (await channel('head -c 5000000 /dev/urandom; head -c 5000000 /dev/urandom >&2')).send(rich, never),
     ).toEqual({
@@ -75,7 +75,7 @@ describe('a program that works', () => {
     })
   })
 
-  it('is given nothing that a variable cannot hold', async () => {
+  it('the program receives only values that an environment variable can hold', async () => {
     const siren = await channel('cat > /dev/null; printf %s "$WATCHDOG_ALERT_TITLE" > $dir/title')
     const message = sampleMessage({
       title: 'a\u0000b\nc',
@@ -87,7 +87,7 @@ describe('a program that works', () => {
 })
 
 describe('the variables', () => {
-  it('hold no NUL byte and fit, whatever is in the message', () => {
+  it('the variables contain no NUL byte and fit the size limit for any message', () => {
     fc.assert(
       fc.property(hostileMessage, (message) => {
         for (const value of Object.values(environmentOf(message))) {
@@ -100,7 +100,7 @@ describe('the variables', () => {
   })
 })
 
-describe('a program that does not', () => {
+describe('a failing program', () => {
   it.each([
     [75, 'agent-failed', 'later'],
     [69, 'unreachable', 'later'],
@@ -109,7 +109,7 @@ describe('a program that does not', () => {
     [64, 'rejected', 'never'],
     [1, 'agent-failed', 'later'],
     [127, 'agent-failed', 'later'],
-  ])('ends with %i', async (exitCode, code, advice) => {
+  ])('exit code %i of the program is classified', async (exitCode, code, advice) => {
     expect(await (await channel(`cat > /dev/null; echo 'no modem' >&2; exit ${exitCode}`)).send(rich, never)).toEqual({
       ok: false,
       code,
@@ -119,13 +119,13 @@ describe('a program that does not', () => {
     })
   })
 
-  it('hangs, and is ended with what it started', async () => {
+  it('a hanging program is killed together with its children', async () => {
     const siren = await channel('(sleep 600; printf x > $dir/late) & sleep 600', { timeout: 300 })
     expect(await siren.send(rich, never)).toMatchObject({ code: 'timeout', advice: 'later', mayHaveArrived: true })
     expect(existsSync(join(dir, 'late'))).toBe(false)
   })
 
-  it('kills itself', async () => {
+  it('a program that kills itself is reported with the signal', async () => {
     const outcome = await (await channel('kill -9 $$')).send(rich, never)
     expect(outcome).toMatchObject({
       code: 'agent-failed',
@@ -135,7 +135,7 @@ describe('a program that does not', () => {
     })
   })
 
-  it('is given up on, before and while it runs', async () => {
+  it('the program can be aborted before and while it runs', async () => {
     const siren = await channel('printf x > $dir/started; sleep 600')
     const abort = new AbortController()
     const sending = siren.send(rich, abort.signal)
@@ -145,7 +145,7 @@ describe('a program that does not', () => {
     expect(await siren.send(rich, abort.signal)).toMatchObject({ code: 'aborted', mayHaveArrived: false })
   })
 
-  it('is missing, or may not be run', async () => {
+  it('a missing or non-executable program is reported', async () => {
     const siren = await channel('exit 0')
     chmodSync(script, 0o644)
     const forbidden = refusalOf(await siren.send(rich, never))
@@ -157,7 +157,7 @@ describe('a program that does not', () => {
 })
 
 describe('secrets', () => {
-  it('reach the program as variables, and no sentence', async () => {
+  it('secrets reach the program as variables and appear in no error message', async () => {
     const env = { PIN: new Disclosed('hunter2'), MODEM: '/dev/ttyUSB0' }
     const siren = await channel('printf "%s" "$PIN $MODEM" > $dir/got; echo "wrong pin $PIN" >&2; exit 77', { env })
     const outcome = refusalOf(await siren.send(rich, never))
@@ -165,7 +165,7 @@ describe('secrets', () => {
     expect(written('got')).toBe('hunter2 /dev/ttyUSB0')
   })
 
-  it('that are missing or no variable keep it from being run', async () => {
+  it('a missing or invalid secret prevents the program from running', async () => {
     const { env } = schema.parse({ command: ['a'], env: { PIN: { env: 'NO_SUCH_PIN' } } })
     const missing = await (await channel('printf x > $dir/ran', { env })).send(rich, never)
     const odd = await (await channel('printf x > $dir/ran', { env: { PIN: new Disclosed('a\0b') } })).send(rich, never)
@@ -175,7 +175,7 @@ describe('secrets', () => {
 })
 
 describe('settings', () => {
-  it('are a program', () => {
+  it('a command channel needs only a program', () => {
     const settings: CommandSettings = schema.parse({ command: ['siren'] })
     expect(settings).toEqual({ command: ['siren'], env: {}, timeout: 30_000 })
   })
@@ -187,11 +187,11 @@ describe('settings', () => {
     [{ command: 'siren --loud' }, 'command'],
     [{ command: ['a'], env: { WATCHDOG_ALERT_TITLE: '1' } }, 'env.WATCHDOG_ALERT_TITLE'],
     [{ command: ['a'], timeout: '1ms' }, 'timeout'],
-  ])('%j are refused', (settings, path) => {
+  ])('the command channel settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  it('are all described', () => {
+  it('every command channel setting has a description', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input' })
     expect(Object.entries(properties).filter(([, value]) => !Object.hasOwn(Object(value), 'description'))).toEqual([])
   })

@@ -10,7 +10,7 @@ import type { CommandSettings } from './driver.ts'
 const MAX_OUTPUT_BYTES = 64 * 1024
 const KILL_GRACE_MS = 1000
 
-/** From sysexits.h: EX_USAGE, EX_DATAERR, EX_UNAVAILABLE, EX_TEMPFAIL, EX_NOPERM. */
+/** These exit codes come from sysexits.h: EX_USAGE, EX_DATAERR, EX_UNAVAILABLE, EX_TEMPFAIL and EX_NOPERM. */
 const BY_EXIT_CODE: Readonly<Record<number, readonly [NotifyFailure, 'later' | 'never']>> = {
   64: ['rejected', 'never'],
   65: ['rejected', 'never'],
@@ -19,7 +19,7 @@ const BY_EXIT_CODE: Readonly<Record<number, readonly [NotifyFailure, 'later' | '
   77: ['credentials-refused', 'later'],
 }
 
-/** Runs a program of yours for each message; its exit code is its word on what came of it. */
+/** Runs a user's program for each message. The exit code determines the outcome. */
 export class CommandNotifier implements Notifier {
   readonly name: string
   readonly type = 'command'
@@ -86,10 +86,12 @@ function judge(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
   return failed(code, advice, `the program ended with exit code ${end.exitCode}`, false)
 }
 
-/** Linux takes 128 KiB in one variable; what does not fit is on the standard input. */
+/** Linux limits an environment variable to 128 KiB. The full text is available on standard input. */
 const TEXT_MAX_BYTES = 32 * 1024
 
-/** What a program sees of a message without reading JSON. No value holds a NUL byte, which a variable cannot. */
+/**
+ * Returns the environment variables that describe a message. No value contains a NUL byte, which is not allowed there.
+ */
 export function environmentOf(message: Message): Readonly<Record<string, string>> {
   const { status, severity, kind, key } = message
   return {

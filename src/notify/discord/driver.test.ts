@@ -9,7 +9,7 @@ function fromUrl(text: string) {
 }
 
 describe('the settings', () => {
-  it('need nothing but the webhook', () => {
+  it('a Discord channel needs only the webhook', () => {
     expect(schema.parse({ webhook })).toMatchObject({ mention: [], timeout: 10_000 })
   })
 
@@ -25,17 +25,17 @@ describe('the settings', () => {
     [{ webhook, avatar: 'file:///etc/passwd' }, 'avatar'],
     [{ webhook, timeout: '1ms' }, 'timeout'],
     [{ webhook, colour: 'red' }, ''],
-  ])('%j is refused', (settings, path) => {
+  ])('the Discord settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  it('describe every key', () => {
+  it('every Discord setting has a description', () => {
     for (const part of Object.values(schema.shape)) expect(part.description).toBeTruthy()
   })
 })
 
 describe('a short URL', () => {
-  it('is a webhook', () => {
+  it('a Discord short URL gives the webhook and its options', () => {
     const found = fromUrl(
       'discord://To-ken_1@223704706495545344?thread_id=1100000000000000001&username=Watch&avatarurl=https://e.org/a.png',
     )
@@ -52,7 +52,7 @@ describe('a short URL', () => {
     expect(JSON.stringify(found)).not.toContain('To-ken')
   })
 
-  it('may say how shoutrrr should show it, which our messages do by themselves', () => {
+  it('a Discord short URL may contain shoutrrr display options, which are ignored', () => {
     const found = fromUrl(
       'discord://t@223704706495545344/raw?Thread_ID=+1100000000000000001&color=0x50D9ff&colorWarn=1&splitLines=No&title=x&json=yes&username=',
     )
@@ -68,7 +68,7 @@ describe('a short URL', () => {
     'discord://hunter2@223704706495545344?thread_id=hunter2',
     'discord://hunter2@223704706495545344?hunter2=1',
     'discord://hunter2@223704706495545344?username=hunter2discord',
-  ])('%s is refused without being repeated', (text) => {
+  ])('the short URL %s is rejected without being quoted', (text) => {
     const found = fromUrl(text)
     expect(found?.ok).toBe(false)
     expect(JSON.stringify(found)).not.toContain('hunter2')
@@ -84,11 +84,11 @@ describe('a webhook', () => {
       ' https://discord.com/api/webhooks/1/t?thread_id=2\n',
       'https://discord.com/api/v10/webhooks/1/t?wait=true&thread_id=2',
     ],
-  ])('%s posts to %s', (text, address) => {
+  ])('the webhook %s posts to %s', (text, address) => {
     expect(webhookAt(text, undefined)?.address('', { wait: 'true' })).toBe(address)
   })
 
-  it('prefers the configured thread', () => {
+  it('the configured thread overrides the one in the webhook URL', () => {
     expect(webhookAt('https://d/api/webhooks/1/t?thread_id=2', '3')?.address('/messages/4')).toBe(
       'https://d/api/v10/webhooks/1/t/messages/4?thread_id=3',
     )

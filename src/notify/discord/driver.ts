@@ -5,11 +5,13 @@ import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { optionsOf } from '../short-url.ts'
 
-/** YAML reads long numbers as floating point, which would name another thread. */
+/** The ID must be quoted, because YAML would round a long number to a different thread ID. */
 const ID_EXPECTED = 'an id of Discord is expected, digits in quotes such as "1234567890123456789"'
 const MENTION_EXPECTED = 'everyone, here, role:ID or user:ID is expected'
 
-/** The keys of a `discord` channel. Limits of the service: https://docs.discord.com/developers/resources/webhook */
+/**
+ * The configuration of a `discord` channel. For the limits, see https://docs.discord.com/developers/resources/webhook
+ */
 export const schema = z.strictObject({
   webhook: secret('token').describe(
     'URL of the webhook, as Discord shows it under Integrations, Webhooks. A secret as a whole: whoever has it can post.',
@@ -43,11 +45,12 @@ export const schema = z.strictObject({
 
 export type DiscordSettings = SettingsOf<typeof schema>
 
-/** A channel of Discord, through a webhook of it. */
+/** The channel driver for Discord webhooks. */
 export const discordDriver = {
   type: 'discord',
   schema,
-  // What the service's headers said for a webhook: 5 in 2 s. The headers are respected whatever is configured.
+  // Discord's headers reported a limit of 5 requests in 2 s per webhook. The headers are honoured regardless of this
+  // rate.
   rate: { burst: 5, refillMs: 1000 },
   schemes: ['discord'],
   fromUrl,
@@ -60,7 +63,7 @@ export const discordDriver = {
 const NAMES = { thread_id: 'thread', username: 'username', avatar: 'avatar', avatarurl: 'avatar' }
 const IGNORED = ['title', 'color', 'colorerror', 'colorwarn', 'colorinfo', 'colordebug', 'splitlines', 'json']
 
-/** `discord://TOKEN@ID?thread_id=...`, as shoutrrr writes it; `username` and `avatar` may follow. */
+/** Parses shoutrrr's `discord://TOKEN@ID?thread_id=...`, with the optional parameters `username` and `avatar`. */
 export function fromUrl(url: URL): FromUrl<DiscordSettings> {
   const { hostname: id, username: token } = url
   if (!/^\d+$/.test(id) || !/^[\w-]+$/.test(token)) {

@@ -28,7 +28,7 @@ async function sent(request: Parameters<WebhookBench['send']>[0] = {}): Promise<
 }
 
 describe('an edit', () => {
-  it('changes the message and leaves it in its place', async () => {
+  it('a Discord edit changes the message in place', async () => {
     const ref = await sent()
     expect(await bench.send({ message: resolved, edit: ref })).toEqual({ ok: true, ref })
     expect(bench.manners.messages).toMatchObject([
@@ -36,7 +36,7 @@ describe('an edit', () => {
     ])
   })
 
-  it('may make a message plain', async () => {
+  it('a Discord edit can switch a message to the plain form', async () => {
     const ref = await sent()
     await bench.send({ message: resolved, edit: ref, plain: true })
     expect(bench.manners.messages).toMatchObject([
@@ -44,7 +44,7 @@ describe('an edit', () => {
     ])
   })
 
-  it('takes away the posts that it does not need any more, and adds those that it needs', async () => {
+  it('a Discord edit deletes surplus posts and adds missing ones', async () => {
     const ref = await sent({ message: messageOf(3) })
     const smaller = await sent({ message: messageOf(1), edit: ref })
     expect(bench.manners.messages).toHaveLength(1)
@@ -53,13 +53,13 @@ describe('an edit', () => {
     expect(bench.manners.messages).toMatchObject([{ edits: 2 }, { edits: 0 }])
   })
 
-  it('does not mind that a post which it would take away is gone', async () => {
+  it('a Discord edit succeeds if a surplus post is already gone', async () => {
     const ref = await sent({ message: messageOf(2) })
     bench.manners.takeAway(JSON.parse(ref).ids[1])
     expect(await bench.send({ message: messageOf(1), edit: ref })).toMatchObject({ ok: true })
   })
 
-  it('goes on where it was stopped', async () => {
+  it('an interrupted Discord edit resumes where it stopped', async () => {
     const ref = await sent({ message: messageOf(3) })
     const { server } = bench
     const before = server.requests.length
@@ -73,7 +73,7 @@ describe('an edit', () => {
     expect(bench.manners.messages).toMatchObject([{ edits: 1 }, { edits: 1 }])
   })
 
-  it('of a message that is gone is sent as a new message', async () => {
+  it('editing a deleted Discord message advises sending a new one', async () => {
     const ref = await sent({ message: messageOf(2) })
     bench.manners.takeAway(JSON.parse(ref).ids[1])
     const refusal = refusalIn(await bench.send({ message: messageOf(2), edit: ref }))
@@ -83,7 +83,7 @@ describe('an edit', () => {
     expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'anew' })
   })
 
-  it('that an archived thread refuses is sent as a new message, which opens the thread again', async () => {
+  it('an edit in an archived thread is sent as a new message, which reopens the thread', async () => {
     const ref = await sent()
     bench.manners.archive(THREAD)
     expect(refusalIn(await bench.send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'anew' })
@@ -91,7 +91,7 @@ describe('an edit', () => {
     expect(await bench.send({ message: resolved, edit: ref })).toMatchObject({ ok: true })
   })
 
-  it.each(['foreign', 'old'] as const)('of a message that is %s is sent as a new message', async (why) => {
+  it.each(['foreign', 'old'] as const)('an edit of a message that is %s is sent as a new message', async (why) => {
     const ref = await sent()
     bench.manners.fix(JSON.parse(ref).ids[0], why)
     expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'anew' })
@@ -102,27 +102,30 @@ describe('an edit', () => {
     [403, 50_001, false],
     [404, 10_015, false],
     [400, 50_035, true],
-  ])('that is refused permanently, by %i and %i, is sent as a new message', async (status, code, plain) => {
-    const ref = await sent()
-    bench.manners.reply = () => ({ status, body: JSON.stringify({ message: 'no', code }) })
-    expect(refusalIn(await bench.send({ edit: ref, plain }))).toMatchObject({ advice: 'anew' })
-    expect(refusalIn(await bench.send({ plain }))).toMatchObject({ advice: 'never' })
-  })
+  ])(
+    'an edit that is permanently rejected with status %i and code %i is sent as a new message',
+    async (status, code, plain) => {
+      const ref = await sent()
+      bench.manners.reply = () => ({ status, body: JSON.stringify({ message: 'no', code }) })
+      expect(refusalIn(await bench.send({ edit: ref, plain }))).toMatchObject({ advice: 'anew' })
+      expect(refusalIn(await bench.send({ plain }))).toMatchObject({ advice: 'never' })
+    },
+  )
 
-  it.each([429, 500, 503])('that fails for now, by %i, is tried again', async (status) => {
+  it.each([429, 500, 503])('an edit that fails temporarily with status %i is retried', async (status) => {
     const ref = await sent()
     bench.manners.reply = () => ({ status, body: '{}' })
     expect(refusalIn(await bench.send({ edit: ref }))).toMatchObject({ advice: 'later' })
   })
 
-  it('of what is no reference sends a message', async () => {
+  it('a Discord edit with an invalid reference sends a new message', async () => {
     expect(await bench.send({ edit: 'garbage' })).toMatchObject({ ok: true })
     expect(bench.manners.messages).toHaveLength(1)
   })
 })
 
 describe('reading back', () => {
-  it('finds a message with all its posts, or not', async () => {
+  it('readBack finds a Discord message only if all its posts exist', async () => {
     const { notifier, manners } = bench
     const ref = await sent({ message: messageOf(2) })
     expect(await notifier.readBack(ref, never)).toEqual({ ok: true, found: true })
@@ -131,11 +134,14 @@ describe('reading back', () => {
     expect(await notifier.readBack('garbage', never)).toEqual({ ok: true, found: false })
   })
 
-  it.each(['error', 'reset', 'garbage', 'ratelimit', 'not-found'] as const)('does not know: %s', async (mode) => {
-    const ref = await sent()
-    bench.server.mode = mode
-    const read = await bench.notifier.readBack(ref, never)
-    expect(read).toMatchObject({ ok: false, sentence: expect.any(String) })
-    expect(JSON.stringify(read)).not.toContain('hunter2')
-  })
+  it.each(['error', 'reset', 'garbage', 'ratelimit', 'not-found'] as const)(
+    'readBack fails on the fault %s',
+    async (mode) => {
+      const ref = await sent()
+      bench.server.mode = mode
+      const read = await bench.notifier.readBack(ref, never)
+      expect(read).toMatchObject({ ok: false, sentence: expect.any(String) })
+      expect(JSON.stringify(read)).not.toContain('hunter2')
+    },
+  )
 })

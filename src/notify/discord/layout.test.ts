@@ -9,7 +9,7 @@ import { embedOf, partsFrom, sizeOf } from './layout.ts'
 
 const MENTION = ['everyone', ...Array.from({ length: 9 }, (_, nth) => `role:12345678901234567${nth}`)]
 
-/** Markup that Discord would read as such: what stands unescaped. Ours is bold in a head, and links. */
+/** Returns the unescaped markup that Discord would interpret. The watchdog itself uses only bold headings and links. */
 function markupIn(text: string): string {
   return text.replace(/\\[^A-Za-z0-9\s]/g, '').replace(/[^*_~|`[\]<>@\\]|(?<!:)\/\/|:(?!\/\/)/gs, '')
 }
@@ -19,7 +19,7 @@ function shownAs(text: string): string {
 }
 
 describe('the posts of a message', () => {
-  it('keep every limit of the service, hold every alert in order, and are the same wherever they begin', () => {
+  it('Discord posts respect every limit, keep all alerts in order and are the same when resumed', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
         const parts = [...partsFrom(0, { message, plain, mention: MENTION })]
@@ -38,7 +38,7 @@ describe('the posts of a message', () => {
     )
   })
 
-  it.each([580, 1500, 5900])('never let labels or links take the place of words, in %i', (max) => {
+  it.each([580, 1500, 5900])('labels and links never crowd out the text of an embed of %i characters', (max) => {
     const labels = Object.fromEntries(Array.from({ length: 40 }, (_, nth) => [`label${nth}`, '*'.repeat(2000)]))
     const runbookUrl = `https://example.org/${'x'.repeat(350)}`
     const alert = sampleAlert({ labels, runbookUrl, link: runbookUrl, description: 'd'.repeat(9000) })
@@ -49,7 +49,7 @@ describe('the posts of a message', () => {
     expect(embed.fields.length).toBeGreaterThan(0)
   })
 
-  it('are few, also where alerts are many and long', () => {
+  it('many long alerts take only a few Discord posts', () => {
     const alert = sampleAlert({ description: '*'.repeat(10_000), labels: { host: 'x'.repeat(2000) } })
     const posts = (count: number, plain: boolean) => {
       const message = sampleMessage({ alerts: Array.from({ length: count }, () => alert) })
@@ -59,7 +59,7 @@ describe('the posts of a message', () => {
     expect(posts(100, true)).toBeLessThanOrEqual(25)
   })
 
-  it.each(MARKUP)('show %j as text', (text) => {
+  it.each(MARKUP)('Discord posts show %j literally', (text) => {
     const alert = sampleAlert({ summary: `x ${text}`, description: text, labels: { [text]: text }, runbookUrl: text })
     const message = sampleMessage({ title: text, late: text, alerts: [alert] })
     for (const plain of [false, true]) {
@@ -85,7 +85,7 @@ describe('the posts of a message', () => {
     }
   })
 
-  it('show a link that was given as a link, and nothing else in it', () => {
+  it('a link in a Discord post is rendered as a link and cannot inject markup', () => {
     const runbookUrl = 'https://example.org/a_b) [evil](https://evil.example/*'
     const message = sampleMessage({ alerts: [sampleAlert({ runbookUrl, link: 'https://example.org/g' })] })
     const [post] = partsFrom(0, { message, plain: false, mention: [] })

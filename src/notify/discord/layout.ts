@@ -8,7 +8,7 @@ const MAX_EMBEDS = 10
 const MAX_IN_EMBEDS = 6000
 const MAX_CONTENT = 2000
 
-/** What is posted. Empty `content` and `embeds` take away, in an edit, what stood there. */
+/** The body of a post. In an edit, an empty `content` or `embeds` clears the previous value. */
 export type Post = {
   readonly content: string
   readonly embeds: readonly Embed[]
@@ -18,8 +18,8 @@ export type Post = {
 export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
 
 /**
- * The posts that hold the alerts from the one numbered `from` on. A long alert is cut, and the more so the more of them
- * there are; none is left out. The same alerts come in the same posts wherever it begins.
+ * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. Resuming at a later post yields the same grouping.
  */
 export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
   return layout.plain ? plainParts(from, layout) : richParts(from, layout)
@@ -60,7 +60,9 @@ function plainAlert(alert: MessageAlert, message: Message): string {
 const MAX_TITLE = 300
 const MAX_LATE = 300
 
-/** Who may be pinged, in the API's words. Always sent: without it Discord pings whomever the text names. */
+/**
+ * The API's list of allowed mentions. It is always sent, because Discord otherwise pings everyone named in the text.
+ */
 type AllowedMentions = {
   readonly parse: readonly 'everyone'[]
   readonly roles: readonly string[]
@@ -71,7 +73,7 @@ export const NOBODY: AllowedMentions = { parse: [], roles: [], users: [] }
 
 export type Head = { readonly text: string; readonly mentions: AllowedMentions }
 
-/** What stands above the alerts of a post. The first of them says how late it comes, and pings. */
+/** Returns the heading of a post. Only the first post carries the mentions and the note about late delivery. */
 function headOf(message: Message, mention: readonly string[], isFirst: boolean, titled: boolean): Head {
   const title = titled || !isAllInTitle(message) || message.kind !== 'alerts' ? titleLine(message) : ''
   if (!isFirst)
@@ -99,12 +101,14 @@ function allowed(mentions: readonly string[]): AllowedMentions {
   return { parse: all ? ['everyone'] : [], roles: idsOf('role'), users: idsOf('user') }
 }
 
-/** Limits of the API: https://docs.discord.com/developers/resources/message#embed-object-embed-limits */
+/**
+ * The embed limits are documented at https://docs.discord.com/developers/resources/message#embed-object-embed-limits
+ */
 const MAX = { title: 256, description: 4096, fields: 25, name: 256, value: 1024 }
 const MAX_FOOTER = 80
 
 type Field = { readonly name: string; readonly value: string; readonly inline: true }
-/** No `url`: of embeds with one URL only the first would be shown. */
+/** An embed. It has no `url`, because Discord shows only the first of several embeds with the same URL. */
 type Embed = {
   readonly title: string
   readonly description: string
@@ -114,7 +118,7 @@ type Embed = {
   readonly timestamp?: string
 }
 
-/** One alert in at most `max` characters over all its texts. `max` is at least 500. */
+/** Renders one alert as an embed with at most `max` characters in total. `max` must be at least 500. */
 export function embedOf(alert: MessageAlert, message: Message, max: number): Embed {
   const title = longestBeginning(oneLine(`${mark(alert)} ${alert.summary}`), MAX.title, asText)
   const footer = longestBeginning(oneLine(`${message.sender} · incident ${alert.incident}`), MAX_FOOTER, asItIs)
@@ -134,7 +138,7 @@ export function embedOf(alert: MessageAlert, message: Message, max: number): Emb
   }
 }
 
-/** What counts towards the limit over all embeds of a post. */
+/** Returns the number of characters that count towards the limit for all embeds of a post. */
 export function sizeOf({ title, description, fields, footer }: Embed): number {
   return title.length + description.length + footer.text.length + sizeOfFields(fields)
 }
@@ -143,14 +147,14 @@ function sizeOfFields(fields: readonly Field[]): number {
   return fields.reduce((sum, { name, value }) => sum + name.length + value.length, 0)
 }
 
-/** A line of its own, or nothing where it would leave too little for words. */
+/** Returns the line of links, or an empty string if it would leave too little room for the text. */
 function linkLine(alert: MessageAlert, max: number): string {
   const line = links(alert).map(({ word, address }) => `[${word}](${address})`)
   const text = line.length === 0 ? '' : `\n${line.join(' · ')}`
   return text.length <= max ? text : ''
 }
 
-/** The labels, as many of them as `room` lets in. */
+/** Renders as many labels as fit in `room` characters. */
 function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
   const fields: Field[] = []
   let used = 0
@@ -166,16 +170,18 @@ function fieldsOf({ labels }: MessageAlert, room: number): Field[] {
   return fields
 }
 
-/** What begins markup anywhere, a mention (`<@1>`, `@everyone`), a masked link or an emoji of a server (`<:x:1>`). */
+/** These characters can start markup, a mention (`<@1>`, `@everyone`), a masked link or a custom emoji (`<:x:1>`). */
 const ANYWHERE = new Set('\\*_~|`[]<>@')
-/** What begins a heading, small print or a list where a line begins. */
+/** At the start of a line, these characters begin a heading, subtext or a list. */
 const AT_LINE_START = new Set('#-+')
 
-/** Text from outside, so that Discord shows it as it is: https://support.discord.com/hc/en-us/articles/210298617 */
+/**
+ * Escapes untrusted text so that Discord shows it literally (https://support.discord.com/hc/en-us/articles/210298617).
+ */
 const asText: Escape = (character, at, text) => {
   if (ANYWHERE.has(character)) return `\\${character}`
   if (AT_LINE_START.has(character) && startsLine(at, text)) return `\\${character}`
-  // Without this an address would become a link.
+  // Escaping the colon prevents a URL from becoming a link.
   if (character === ':' && text.startsWith('://', at)) return '\\:'
   return character
 }

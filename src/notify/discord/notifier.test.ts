@@ -17,7 +17,7 @@ async function bench(options: DiscordOptions = {}, settings: Record<string, unkn
   return opened
 }
 
-/** Alerts so long that each needs a post of its own. */
+/** Returns a message whose alerts are so long that each needs its own post. */
 function longMessage(count: number) {
   const alerts = Array.from({ length: count }, (_, nth) =>
     sampleAlert({ incident: nth, summary: `alert ${nth}`, description: 'long '.repeat(2000) }),
@@ -28,7 +28,7 @@ function longMessage(count: number) {
 const THREAD = '1100000000000000001'
 
 describe('a message', () => {
-  it('is an embed with its colour, words, labels and time, and pings nobody', async () => {
+  it('an alert becomes an embed with a colour, text, labels and time, and mentions no one', async () => {
     const { manners, send, server } = await bench()
     const outcome = await send()
     const [message] = manners.messages
@@ -59,7 +59,7 @@ describe('a message', () => {
     expect(request).toMatchObject({ path: expect.stringContaining('/api/v10/webhooks/'), method: 'POST' })
   })
 
-  it('that comes late, or of several, has a head', async () => {
+  it('a late message or one with several alerts has a heading', async () => {
     const { manners, send } = await bench()
     await send({ message: sampleMessage({ late: 'delivered 3 h late: the channel did not answer' }) })
     await send({ message: sampleMessage({ title: '2 alerts', alerts: [sampleAlert(), sampleAlert()] }) })
@@ -73,14 +73,14 @@ describe('a message', () => {
     ])
   })
 
-  it('goes into the thread, under the name and the picture that are configured', async () => {
+  it('a Discord message uses the configured thread, name and avatar', async () => {
     const settings = { thread: THREAD, username: 'Watch', avatar: 'https://example.org/dog.png' }
     const { manners, send } = await bench({ forum: true, threads: [THREAD] }, settings)
     expect(await send()).toMatchObject({ ok: true })
     expect(manners.messages).toMatchObject([{ thread: THREAD, username: 'Watch' }])
   })
 
-  it('pings only who is configured, and only when something fires', async () => {
+  it('a Discord message pings only the configured mentions, and only for firing alerts', async () => {
     const mention = ['everyone', 'role:123456789012345678', 'user:223456789012345678', 'everyone']
     const { manners, send } = await bench({}, { mention })
     const evil = sampleMessage({ title: '@here <@323456789012345678> <@&423456789012345678>', alerts: [] })
@@ -93,7 +93,7 @@ describe('a message', () => {
     expect(manners.messages.map(({ pinged }) => pinged)).toEqual([all, [], [], [], all])
   })
 
-  it('in several posts pings once', async () => {
+  it('a Discord message of several posts pings once', async () => {
     const { manners, send } = await bench({}, { mention: ['here'] })
     await send({ message: longMessage(3) })
     expect(manners.messages.map(({ pinged }) => pinged)).toEqual([['everyone'], [], []])
@@ -102,7 +102,7 @@ describe('a message', () => {
 })
 
 describe('messages of every kind', () => {
-  it('are taken, with every alert once and in order', async () => {
+  it('Discord accepts any message, with every alert once and in order', async () => {
     const { manners, send } = await bench()
     let seen = 0
     await fc.assert(
@@ -116,7 +116,7 @@ describe('messages of every kind', () => {
   })
 })
 
-describe('a service in trouble', () => {
+describe('service failures', () => {
   it.each([
     ['error', { code: 'server-error', advice: 'later', mayHaveArrived: false }],
     ['not-found', { code: 'not-found', advice: 'never', mayHaveArrived: false }],
@@ -125,21 +125,21 @@ describe('a service in trouble', () => {
     ['lost', { code: 'unreachable', advice: 'later', mayHaveArrived: true }],
     ['hang', { code: 'timeout', advice: 'later', mayHaveArrived: true }],
     ['garbage', { code: 'malformed-answer', advice: 'later', mayHaveArrived: true }],
-  ] as const)('%s', async (mode, refusal) => {
+  ] as const)('the Discord fault %s is classified', async (mode, refusal) => {
     const { server, send, manners } = await bench({}, { timeout: '500ms' })
     server.mode = mode
     expect(refusalIn(await send())).toMatchObject(refusal)
     expect(manners.messages.length).toBe(mode === 'lost' ? 1 : 0)
   })
 
-  it('that is slow is waited for', async () => {
+  it('a slow Discord response is awaited', async () => {
     const { server, send } = await bench()
     server.mode = 'slow'
     server.slowMs = 50
     expect(await send()).toMatchObject({ ok: true })
   })
 
-  it('ends with the call when it is given up', async () => {
+  it('a Discord request ends when it is aborted', async () => {
     const { server, notifier } = await bench()
     server.mode = 'hang'
     const abort = new AbortController()
@@ -152,7 +152,7 @@ describe('a service in trouble', () => {
     ['an unknown webhook', { webhookId: '1' }, 'not-found', 'never'],
     ['a wrong token', { token: 'another' }, 'credentials-refused', 'never'],
     ['a forum without a thread', { forum: true }, 'rejected', 'never'],
-  ])('%s', async (_, options, code, advice) => {
+  ])('a Discord error is classified: %s', async (_, options, code, advice) => {
     const { server, manners } = await bench(options)
     const webhook = { reveal: () => `${server.url}/api/webhooks/223704706495545344/hunter2-token` }
     if ('forum' in options) webhook.reveal = () => `${server.url}${manners.path}`
@@ -161,7 +161,7 @@ describe('a service in trouble', () => {
     expect(refusalIn(outcome)).toMatchObject({ code, advice, mayHaveArrived: false })
   })
 
-  it('an unknown thread', async () => {
+  it('an unknown Discord thread is a permanent failure', async () => {
     const { send } = await bench({}, { thread: THREAD })
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code: 'not-found', advice: 'never' })
@@ -169,8 +169,8 @@ describe('a service in trouble', () => {
   })
 })
 
-describe('a form that is refused', () => {
-  it('is made plain, and given up where that is refused, too', async () => {
+describe('a rejected rich form', () => {
+  it('a rejected Discord message falls back to the plain form, and fails if that is rejected too', async () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: '{"message":"Invalid Form Body","code":50035,"errors":{"embeds":1}}' })
     const refusal = refusalIn(await send())
@@ -179,7 +179,7 @@ describe('a form that is refused', () => {
     expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', advice: 'never' })
   })
 
-  it('is plain from the alert on that it was refused at', async () => {
+  it('the plain form resumes at the alert that Discord rejected', async () => {
     const { manners, server, send } = await bench()
     const message = longMessage(3)
     const reply = manners.reply.bind(manners)
@@ -200,7 +200,7 @@ describe('a form that is refused', () => {
     expect(server.requests.length).toBeLessThanOrEqual(4)
   })
 
-  it('says as plain text what the rich form says', async () => {
+  it('the plain Discord form has the same content as the rich form', async () => {
     const { manners, send } = await bench()
     await send({ plain: true })
     expect(manners.messages).toMatchObject([{ embeds: [] }])
@@ -221,14 +221,14 @@ describe('the webhook', () => {
     ['https://discord.com/api/webhooks/1', 'hunter2'],
     ['ftp://discord.com/api/webhooks/1/hunter2', 'hunter2'],
     ['https://discord.com/channels/1/hunter2', 'hunter2'],
-  ])('%j is none, which can be fixed', async (text) => {
+  ])('the invalid webhook %j is a retryable failure', async (text) => {
     const notifier = new DiscordNotifier('ops', { webhook: { reveal: () => text }, mention: [], timeout: 5000 })
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
     expect(JSON.stringify(await notifier.readBack('{"alerts":1,"ids":["1"]}', never))).not.toContain('hunter2')
   })
 
-  it('that is not to be had can be had later', async () => {
+  it('an unreadable webhook secret is a retryable failure', async () => {
     const settings = schema.parse({ webhook: { env: 'NO_SUCH_WEBHOOK' } })
     expect(settings.webhook).toBeInstanceOf(Secret)
     const outcome = await new DiscordNotifier('ops', settings).send({ message: sampleMessage(), plain: false }, never)

@@ -7,8 +7,8 @@ import type { DiscordSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
 
 /**
- * A channel of Discord, through its webhook. What it sent it can change, take away and find again. A message of many
- * alerts is several posts; what the service says of its rate is respected between them and between messages.
+ * Sends messages through a Discord webhook, and can edit, delete and read them back. A message with many alerts is
+ * split into several posts. Discord's rate limit headers are honoured between posts and between messages.
  */
 export class DiscordNotifier implements Notifier {
   readonly name: string
@@ -63,7 +63,8 @@ export class DiscordNotifier implements Notifier {
     const post = async (body: Post, index: number) => {
       const id = old[index]
       if (id === undefined) return this.#client.post(webhook, body, signal)
-      // An archived thread, for one, lets nothing be changed, and is opened again by a new message: resources/webhook.
+      // Some edits can never succeed. For example, an archived thread is read-only until a new post reopens it
+      // (resources/webhook).
       return resendIfFinal(await this.#client.edit(webhook, id, body, signal), plain)
     }
     const { progress, stopped } = await sendParts(parts, before, post, { withinMs: timeout, signal, now: this.#now })
@@ -81,10 +82,10 @@ export class DiscordNotifier implements Notifier {
   }
 }
 
-/** Where a webhook is posted to. Every address in it holds the token. */
+/** A parsed webhook. Every URL that it builds contains the secret token. */
 type Webhook = {
   readonly token: string
-  /** `path` follows the token: empty, or `/messages/ID`. */
+  /** Builds a URL. `path` follows the token and is either empty or `/messages/ID`. */
   address(path: string, query?: Readonly<Record<string, string>>): string
 }
 
@@ -93,8 +94,9 @@ const WEBHOOK_EXPECTED = 'the webhook is not of the form https://discord.com/api
 const PATH = /^(.*\/api)(?:\/v\d+)?\/webhooks\/(\d+)\/([\w-]+)\/?$/
 
 /**
- * Undefined where it is no webhook of Discord. Version 10 of the API is asked for by name: the URL that Discord shows
- * names none and gets version 6, which counts `retry_after` in milliseconds. Another host may stand for a proxy.
+ * Parses a Discord webhook URL, or returns undefined. It requests API version 10 explicitly, because the URL that
+ * Discord displays defaults to version 6, where `retry_after` is in milliseconds. Any host is allowed, to support
+ * proxies.
  */
 export function webhookAt(text: string, thread: string | undefined): Webhook | undefined {
   const url = URL.parse(text.trim())
@@ -110,10 +112,10 @@ export function webhookAt(text: string, thread: string | undefined): Webhook | u
   }
 }
 
-/** Discord wants to know who calls, in this form, and shuts out who does not say. */
+/** Discord blocks clients that do not send a user agent in this format. */
 const USER_AGENT = 'DiscordBot (proxmox-watchdog, 0.1)'
 
-/** The calls to a webhook, and what the service said of its rate. */
+/** Sends requests to a webhook and tracks Discord's rate limit. */
 class DiscordClient {
   readonly #settings: DiscordSettings
   readonly #now: () => number
@@ -124,7 +126,7 @@ class DiscordClient {
     this.#now = now
   }
 
-  /** Milliseconds in which the service wants no call. */
+  /** The number of milliseconds until the rate limit allows the next request. */
   get restMs(): number {
     return Math.max(0, this.#restUntil - this.#now())
   }
@@ -132,18 +134,18 @@ class DiscordClient {
   async post(webhook: Webhook, post: Post, signal: AbortSignal): Promise<Posted> {
     const { username, avatar } = this.#settings
     const body = JSON.stringify({ username, avatar_url: avatar, ...post })
-    // Without `wait` a message that is not saved gives no error.
+    // Without `wait`, Discord does not report an error if it fails to save the message.
     const answer = await this.#call({ method: 'POST', url: webhook.address('', { wait: 'true' }), body }, signal)
     return postedOf(answer, webhook.token)
   }
 
-  /** What is refused permanently may only be the change: `resendIfFinal`. */
+  /** Edits a post. A permanent failure may apply only to the edit, so callers pass the result to `resendIfFinal`. */
   async edit(webhook: Webhook, id: string, post: Post, signal: AbortSignal): Promise<Posted> {
     const call = { method: 'PATCH', url: webhook.address(`/messages/${id}`), body: JSON.stringify(post) } as const
     return postedOf(await this.#call(call, signal), webhook.token)
   }
 
-  /** Answers why it could not be; that it is gone already is no reason. */
+  /** Deletes a post and returns the failure, if any. A post that is already gone counts as deleted. */
   async remove(webhook: Webhook, id: string, signal: AbortSignal): Promise<Refusal | undefined> {
     const answer = await this.#call({ method: 'DELETE', url: webhook.address(`/messages/${id}`) }, signal)
     return removalOf(answer, webhook.token)
@@ -164,7 +166,7 @@ class DiscordClient {
   }
 }
 
-/** Error codes of the API: https://docs.discord.com/developers/topics/opcodes-and-status-codes#json */
+/** The API's error codes are documented at https://docs.discord.com/developers/topics/opcodes-and-status-codes#json */
 const CODE = { channel: 10_003, message: 10_008, edits: 30_046, announced: 20_022, forum: 220_001, archived: 50_083 }
 
 type Said = {
@@ -174,7 +176,9 @@ type Said = {
   readonly retry_after?: unknown
 }
 
-/** What came of a post or an edit. A success without the message is none: nobody knows whether it is there. */
+/**
+ * Interprets the response to a post or an edit. A 200 without a message ID is a failure, because delivery is uncertain.
+ */
 function postedOf(answer: HttpAnswer | HttpFailure, token: string): Posted {
   if (!answer.ok) return unanswered(answer)
   const said = bodyOf(answer)
@@ -186,7 +190,7 @@ function postedOf(answer: HttpAnswer | HttpFailure, token: string): Posted {
   return { ok: true, id: said.id, restMs: restMs(answer) }
 }
 
-/** What came of taking a post away: nothing to say where it is gone, whoever did it. */
+/** Interprets the response to a deletion. Returns undefined if the post no longer exists. */
 function removalOf(answer: HttpAnswer | HttpFailure, token: string): Refusal | undefined {
   if (!answer.ok) return unanswered(answer)
   if (answer.status === 204) return undefined
@@ -194,12 +198,12 @@ function removalOf(answer: HttpAnswer | HttpFailure, token: string): Refusal | u
   return isGone(refusal) ? undefined : refusal
 }
 
-/** Whether it is the message that is not there, as opposed to the webhook. */
+/** Reports whether the failure means that the message is missing, as opposed to the webhook. */
 function isGone({ code, advice }: Refusal): boolean {
   return code === 'not-found' && advice === 'anew'
 }
 
-/** How long to leave it alone after this answer: its bucket is empty, or it said so itself. */
+/** Returns how long to wait after this response, either because of a 429 or because the rate limit bucket is empty. */
 function restMs(answer: HttpAnswer): number {
   if (answer.status === 429) return retryMs(answer, bodyOf(answer))
   const isEmpty = header(answer, 'x-ratelimit-remaining') === '0'
@@ -211,19 +215,22 @@ function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): R
   const words = fewWords(wordsOf(said, answer.text), [token])
   const sentence = `it answered ${answer.status}: ${words}`
   if (code === CODE.message) return refused('not-found', 'anew', sentence)
-  // Messages older than an hour may be edited only now and then, and so may those that other servers follow.
+  // Discord strictly limits edits of messages that are older than an hour or that other servers follow.
   if (code === CODE.edits || code === CODE.announced) return refused('rate-limited', 'anew', sentence)
   if (answer.status === 429) {
     return refused('rate-limited', 'later', sentence, { retryAfterMs: retryMs(answer, said) })
   }
   if (code === CODE.channel) return refused('not-found', 'never', `${sentence}: its channel has no such thread`)
   if (code === CODE.forum || code === CODE.archived) return refused('rejected', 'never', sentence)
-  // An address that was shut out for a while gets its refusal from the proxy in front of Discord, in HTML.
+  // A temporarily banned IP address gets an HTML error page from the proxy in front of Discord.
   if (answer.status === 403 && said === undefined) return refused('rejected', 'later', sentence)
   return refusedBy(answer, words)
 }
 
-/** Seconds with a fraction in the body, whole ones in the header; the header alone where a proxy answers. */
+/**
+ * Returns the retry delay. The body has fractional seconds, the header has whole seconds, and a proxy sends only the
+ * header.
+ */
 function retryMs(answer: HttpAnswer, said: Said | undefined): number {
   const askedMs = typeof said?.retry_after === 'number' ? secondsAsMs(said.retry_after) : undefined
   return askedMs ?? answer.retryAfterMs ?? secondsAsMs(Number(header(answer, 'x-ratelimit-reset-after') ?? 1)) ?? 1000

@@ -12,15 +12,15 @@ const message = sampleMessage({
   ),
 })
 
-describe('the rate that the service announces', () => {
-  it('is respected between the posts, and no post is sent twice', async () => {
+describe('the Discord rate limit', () => {
+  it('the rate limit is honoured between posts, and no post is sent twice', async () => {
     let now = 0
     bench = await openWebhook({ bucket: { calls: 2, windowMs: 30_000, now: () => now } })
     const { make, manners, send, server } = bench
     let progress: string | undefined
     const waits: number[] = []
     for (let tries = 0; tries < 10; tries++) {
-      // As after a restart: what is known of the rate is lost, the progress is not.
+      // This simulates a restart, which loses the rate limit state but keeps the progress.
       const outcome = await send({ message, ...(progress === undefined ? {} : { progress }) }, make())
       if (outcome.ok) break
       const refusal = refusalIn(outcome)
@@ -33,24 +33,25 @@ describe('the rate that the service announces', () => {
     expect(manners.messages.map(({ embeds }) => embeds[0]?.title)).toEqual(
       [0, 1, 2, 3, 4].map((nth) => `🔥 CRITICAL alert ${nth}`),
     )
-    // Nothing was refused: it stopped by itself before.
+    // Discord rejected nothing, because the notifier stopped before it hit the limit.
     expect(server.requests).toHaveLength(5)
   })
 
-  it('is respected between messages', async () => {
+  it('the rate limit is honoured between messages', async () => {
     bench = await openWebhook({ bucket: { calls: 1, windowMs: 30_000, now: () => bench.clock() } })
     const { pass, send, server } = bench
     expect(await send()).toMatchObject({ ok: true })
     expect(refusalIn(await send())).toMatchObject({ code: 'rate-limited', retryAfterMs: 30_000 })
     expect(server.requests).toHaveLength(1)
     pass(29_500)
-    // Half a second is waited for, which moves no clock of this test: the service counts by it and says so.
+    // The notifier waits half a second, but the test's clock does not advance, so the fake service still rejects the
+    // post.
     expect(refusalIn(await send())).toMatchObject({ code: 'rate-limited', retryAfterMs: 500 })
     pass(500)
     expect(await send()).toMatchObject({ ok: true })
   })
 
-  it('is taken from the body of a refusal, else from its header', async () => {
+  it('the retry delay comes from the body of a 429, or else from its header', async () => {
     bench = await openWebhook()
     const { manners, make, send } = bench
     const answers: { body: string; headers: Record<string, string> }[] = [
@@ -68,7 +69,7 @@ describe('the rate that the service announces', () => {
     expect(waits).toEqual([64_570, 7_000, 2_500, 1_000, 1_000])
   })
 
-  it('keeps what was got through of a message that has to wait', async () => {
+  it('a rate-limited message keeps its progress', async () => {
     bench = await openWebhook({ retryAfter: 20 })
     const { make, manners, send, server } = bench
     const notifier = make()
@@ -87,7 +88,7 @@ describe('the rate that the service announces', () => {
   })
 
   it.each(['reset', 'error', 'hang', 'garbage'] as const)(
-    '%s in between: the rest goes on from there',
+    'after the fault %s between posts, delivery resumes at the next post',
     async (mode) => {
       bench = await openWebhook({}, { timeout: '300ms' })
       const { manners, send, server } = bench

@@ -12,7 +12,7 @@ async function mailOf(message: Message, plain = false) {
 }
 
 describe('the mail of a message', () => {
-  it('says who, what and how loud in its headers', async () => {
+  it('the mail headers carry the sender, subject and severity', async () => {
     const mail = await mailOf(sampleMessage({ title: 'pve3 is down – größer' }))
     expect(mail.header('from')).toBe('watchdog <watchdog@example.org>')
     expect(mail.header('to')).toBe('anna@example.org, ben@example.net')
@@ -24,7 +24,7 @@ describe('the mail of a message', () => {
     expect(mail.header('mime-version')).toBe('1.0')
   })
 
-  it('is urgent only while something critical fires', async () => {
+  it('a mail is marked urgent only while a critical alert fires', async () => {
     for (const [own, urgent] of [
       [{ severity: 'critical' }, true],
       [{ severity: 'emergency' }, true],
@@ -37,7 +37,7 @@ describe('the mail of a message', () => {
     }
   })
 
-  it('has the same Message-ID at each try, and refers to its thread', async () => {
+  it('a mail has the same Message-ID on every attempt and refers to its thread', async () => {
     const [first, again] = [await mailOf(sampleMessage()), await mailOf(sampleMessage(), true)]
     expect(first.header('message-id')).toBe('<n42-mail@example.org>')
     expect(again.header('message-id')).toBe('<n42-mail@example.org>')
@@ -49,15 +49,15 @@ describe('the mail of a message', () => {
     }
   })
 
-  it('makes an id of any key', () => {
+  it('any key yields a valid Message-ID', () => {
     const { messageId, threadId } = idsOf({ key: 'a b>\r\nX: y', thread: 'ü'.repeat(400) }, 'me@example.org')
     for (const id of [messageId, threadId]) expect(id).toMatch(/^<[\w-]{32,39}@example\.org>$/)
     expect(idsOf({ key: 'a>b', thread: 't' }, 'me@e.org')).not.toEqual(idsOf({ key: 'a<b', thread: 't' }, 'me@e.org'))
   })
 })
 
-describe('its two parts', () => {
-  it('say the same, as text and as HTML', async () => {
+describe('the text and HTML parts', () => {
+  it('the text and HTML parts have the same content', async () => {
     const late = 'delivered 3 h late: the channel did not answer'
     const mail = await mailOf(sampleMessage({ late }))
     expect(mail.parts.map(({ type }) => type)).toEqual(['text/plain', 'text/html'])
@@ -76,7 +76,7 @@ describe('its two parts', () => {
     expect(mail.parts[1]?.text).toContain('<a href="https://example.org/runbook#host-down">')
   })
 
-  it('leave colours to the reader, but for the bar of the severity', async () => {
+  it('the HTML sets no colours except for the severity bar', async () => {
     const alerts = [sampleAlert(), sampleAlert({ status: 'resolved', endsMs: Date.UTC(2026, 2, 1, 2, 25) })]
     const html = (await mailOf(sampleMessage({ alerts }))).parts[1]?.text ?? ''
     expect(html).toContain('border-left:4px solid #dc2626')
@@ -85,7 +85,7 @@ describe('its two parts', () => {
     expect(html).not.toMatch(/<(?:img|link|script|style)|url\(|src=/)
   })
 
-  it('are only the first in the plain form, which is cut where it is very long', async () => {
+  it('the plain form has only the text part, truncated if it is very long', async () => {
     const alerts = Array.from({ length: 2_000 }, (_, at) => sampleAlert({ incident: at, description: 'ß'.repeat(100) }))
     const plain = await mailOf(sampleMessage({ alerts }), true)
     expect(plain.parts.map(({ type }) => type)).toEqual(['text/plain'])
@@ -94,7 +94,7 @@ describe('its two parts', () => {
     expect(whole.parts[0]?.text.match(/No probe|ßßß/g)?.length).toBeGreaterThanOrEqual(2_000)
   })
 
-  it('make a link of nothing but a web page', async () => {
+  it('only web URLs become links in a mail', async () => {
     const alerts = [sampleAlert({ runbookUrl: 'javascript:alert(1)', link: 'https://h/?a="><script>' })]
     const html = (await mailOf(sampleMessage({ alerts }))).parts[1]?.text ?? ''
     expect(html).not.toContain('href="javascript')
@@ -102,10 +102,10 @@ describe('its two parts', () => {
   })
 })
 
-describe('what comes from outside', () => {
+describe('untrusted text', () => {
   const EVIL = 'x\r\nBcc: victim@example.com\r\n\r\n<img src=x onerror=alert(1)>\u2028"\'&\u0000\ud800'
 
-  it('adds no header, no part and no markup', async () => {
+  it('untrusted text cannot add a header, a MIME part or markup', async () => {
     const alert = sampleAlert({
       summary: EVIL,
       description: EVIL,
@@ -122,7 +122,7 @@ describe('what comes from outside', () => {
     expect(mail.parts[1]?.text).toContain('&lt;img')
   })
 
-  it('whatever it is', async () => {
+  it('arbitrary text leaves the structure of the mail intact', async () => {
     const names = (await mailOf(sampleMessage())).headers.map(([name]) => name)
     const text = fc.string({ unit: 'binary', maxLength: 300 })
     await fc.assert(

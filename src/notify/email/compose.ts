@@ -5,12 +5,14 @@ import { linesWithoutLinks, links } from '../links.ts'
 import { COLOURS, cutBytes, mark, oneLine, plainText, titleLine } from '../wording.ts'
 import type { EmailSettings } from './driver.ts'
 
-/** Longer subjects are cut by mail programs anyway. */
+/** Mail clients truncate longer subjects anyway. */
 const MAX_SUBJECT = 180
-/** Of the plain form, which is what is tried where the server said that a message is too large. */
+/** The size limit of the plain form, which is sent after the server rejects a message as too large. */
 const MAX_PLAIN_BYTES = 64 * 1024
 
-/** The whole message, MIME and all, ready for DATA. `plain`: without the HTML, and cut where it is very long. */
+/**
+ * Builds the complete MIME message for the DATA command. With `plain`, it omits the HTML and truncates very long text.
+ */
 export async function compose(
   message: Message,
   { from, to }: Pick<EmailSettings, 'from' | 'to'>,
@@ -41,7 +43,7 @@ function urgent({ kind, status, severity }: Message): boolean {
   return kind === 'alerts' && status === 'firing' && (severity === 'critical' || severity === 'emergency')
 }
 
-/** RFC 3834: nobody's absence note answers it. `Importance` is of RFC 2156; the others are for the rules of mail programs. */
+/** Returns headers that suppress auto-replies (RFC 3834), mark urgent mail (RFC 2156) and support mail filter rules. */
 function headersOf(message: Message): Record<string, string> {
   const { kind, status, severity } = message
   return {
@@ -57,16 +59,17 @@ function headersOf(message: Message): Record<string, string> {
 const SAFE = /^[A-Za-z0-9-]{1,120}$/
 
 export type Ids = {
-  /** The same for every try of a message: whoever gets it twice can tell. */
+  /** The ID of the message. It is the same for every attempt, so that recipients can detect duplicates. */
   readonly messageId: string
   /**
-   * The same for all messages of a thread. No message has it: which of them arrives first is not known, and mail
-   * programs gather those that refer to the same one, whether they have it or not (RFC 5256, REFERENCES).
+   * The ID that all messages of a thread refer to. No message has this ID itself, because the order of arrival is
+   * unknown. Mail clients group messages with a common reference even if the referenced message is missing (RFC 5256,
+   * REFERENCES).
    */
   readonly threadId: string
 }
 
-/** Message-IDs (RFC 5322, 3.6.4) at the domain of the sender. */
+/** Returns the Message-IDs (RFC 5322, 3.6.4) of a message and its thread, in the sender's domain. */
 export function idsOf({ key, thread }: Pick<Message, 'key' | 'thread'>, from: string): Ids {
   const domain = from.slice(from.lastIndexOf('@') + 1)
   return { messageId: `<${word(key)}@${domain}>`, threadId: `<thread-${word(thread)}@${domain}>` }
@@ -80,8 +83,8 @@ const FONT = 'font-family:system-ui,-apple-system,Segoe UI,Roboto,sans-serif;fon
 const QUIET = 'margin:6px 0 0;font-size:12px;opacity:.75'
 
 /**
- * The message as HTML with inline styles. Neither text nor background has a colour of its own, so that it can be read
- * in dark mode; only a bar beside each alert shows its severity. Nothing is loaded from anywhere.
+ * Renders the message as HTML with inline styles and no external resources. It sets no text or background colour, so
+ * that it is readable in dark mode. Only a bar beside each alert shows the severity.
  */
 function htmlOf(message: Message): string {
   const late = message.late === undefined ? '' : `<p style="margin:0 0 12px"><em>${escaped(message.late)}</em></p>`
@@ -120,7 +123,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
   "'": '&#39;',
 }
 
-/** Text from outside as one line of text, whatever it holds. */
+/** Escapes untrusted text as a single line of HTML. */
 function escaped(text: string): string {
   return oneLine(text).replace(/[&<>"']/g, (character) => ENTITIES[character] ?? '')
 }

@@ -6,7 +6,7 @@ import { fromUrl, schema, securityOf } from './driver.ts'
 const MIN = { host: 'mail.example.org', from: 'watchdog@example.org', to: ['anna@example.org'] }
 
 describe('settings', () => {
-  it('need a server and addresses', () => {
+  it('an email channel needs only a server and addresses', () => {
     expect(schema.parse(MIN)).toEqual({ ...MIN, security: 'starttls', timeout: 60_000 })
     const login = { user: 'watchdog', password: { env: 'MAIL_PASSWORD' } }
     expect(schema.parse({ ...MIN, ...login }).password).toEqual(new Secret({ env: 'MAIL_PASSWORD' }))
@@ -18,7 +18,7 @@ describe('settings', () => {
     ['starttls', 465, 'tls'],
     ['tls', 2465, 'tls'],
     ['none', 465, 'none'],
-  ] as const)('%s on port %s is %s', (security, port, real) => {
+  ] as const)('security %s on port %s is effectively %s', (security, port, real) => {
     expect(securityOf({ security, port })).toBe(real)
   })
 
@@ -41,11 +41,11 @@ describe('settings', () => {
     [{ helo: 'a b' }],
     [{ timeout: '10ms' }],
     [{ attach: true }],
-  ])('%j are none', (wrong) => {
+  ])('the email settings %j are rejected', (wrong) => {
     expect(schema.safeParse({ ...MIN, ...wrong }).success).toBe(false)
   })
 
-  it('describe every key, and can be extended by what belongs to every channel', () => {
+  it('every email setting has a description, and the common channel settings can be added', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
     expect(Object.keys(properties)).toContain('tls')
     for (const [key, value] of Object.entries(properties)) expect(value, key).toHaveProperty('description')
@@ -56,7 +56,7 @@ describe('settings', () => {
 describe('a short URL', () => {
   const read = (text: string) => fromUrl(new URL(text))
 
-  it('gives the same settings', () => {
+  it('an SMTP short URL gives the equivalent settings', () => {
     const found = read(
       'smtp://user%40example.org:p%2Fss%3A@mail.example.org:2525/?from=me@example.org&to=anna@example.org,ben@example.org',
     )
@@ -94,7 +94,7 @@ describe('a short URL', () => {
     ['smtp://me:hunter2@host/?auth=None&encryption=none', { security: 'none' }],
     ['smtp://host/?skipTLSVerify=yes&clientHost=pve1.lan&timeout=1m30s', { helo: 'pve1.lan', timeout: 90_000 }],
     ['smtp://host/?clienthost=auto&subject=x&fromname=y&usehtml=No&requirestarttls=yes', { host: 'host' }],
-  ])('%s is what shoutrrr writes', (text, settings) => {
+  ])('the shoutrrr URL %s is understood', (text, settings) => {
     expect(read(`${text}&${ends}`)).toMatchObject({
       ok: true,
       settings: { ...settings, from: 'watch+dog@example.org', to: ['a+1@b.c', 'c@d.e'] },
@@ -115,7 +115,7 @@ describe('a short URL', () => {
     'smtp://:hunter2@host?from=a@b&to=c@d',
     'smtp://hunter2@host?from=a@b&to=c@d',
     'smtp://me:hunter2@host?from=hunter2&to=hunter2',
-  ])('%s says what is wrong, and no secret', (text) => {
+  ])('the invalid short URL %s is explained without revealing a secret', (text) => {
     const found = read(text)
     expect(found.ok).toBe(false)
     expect(JSON.stringify(found)).not.toContain('hunter2')

@@ -10,25 +10,27 @@ import { type Options, optionsOf, wrong } from '../short-url.ts'
 export const SECURITIES = ['starttls', 'tls', 'none'] as const
 type Security = (typeof SECURITIES)[number]
 
-/** RFC 6409 (submission), RFC 8314 (TLS from the first byte), RFC 5321. */
+/** The default ports come from RFC 6409 (submission), RFC 8314 (implicit TLS) and RFC 5321. */
 const USUAL_PORTS: Readonly<Record<Security, number>> = { starttls: 587, tls: 465, none: 25 }
 
-/** RFC 8314, 3.3: whoever listens there expects a handshake, and says nothing before it. */
+/** A server on this port sends nothing until the TLS handshake is complete (RFC 8314, 3.3). */
 const TLS_PORT = USUAL_PORTS.tls
 
-/** How a connection is really kept private. Nobody offers STARTTLS on the port of TLS: both ends would wait. */
+/**
+ * Returns the effective security mode. STARTTLS on the implicit TLS port would leave both ends waiting for each other.
+ */
 export function securityOf({ security, port }: Pick<EmailSettings, 'security' | 'port'>): Security {
   return security === 'starttls' && port === TLS_PORT ? 'tls' : security
 }
 
-/** An address without a name: what may stand within `<...>` of an envelope, in plain ASCII, without quoting. */
+/** Matches a bare envelope address in plain ASCII, without a display name or quoting. */
 const ADDRESS = /^[\w.!#$%&'*+/=?^`{|}~-]{1,64}@[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/
 const ADDRESS_EXPECTED = 'an e-mail address is expected, such as admin@example.org'
 const MAX_RECIPIENTS = 50
 
 const address = () => z.string({ error: ADDRESS_EXPECTED }).regex(ADDRESS, ADDRESS_EXPECTED)
 
-/** What a short URL gives, too. */
+/** The settings that are not secret. They are also used to validate a short URL. */
 const inTheOpen = {
   host: networkAddress().describe('The mail server that accepts the messages, by name or address.'),
   port: port().optional().describe('Its TCP port. By default 587 with `starttls`, 465 with `tls` and 25 with `none`.'),
@@ -68,14 +70,14 @@ const inTheOpen = {
 
 const openSchema = z.strictObject(inTheOpen)
 
-/** A password goes with a user, and only where nobody on the way can read it. */
+/** Checks that a password comes with a user and is sent only over an encrypted connection. */
 function passwordProblem({ user, security }: z.output<typeof openSchema>, password: boolean): string | undefined {
   if (password !== (user !== undefined)) return 'user and password are given together, or neither'
   if (password && security === 'none') return 'a password is only sent over TLS: security is starttls or tls'
   return undefined
 }
 
-/** The `email` part of a channel in the configuration. */
+/** The configuration of an `email` channel. */
 export const schema = z
   .strictObject({
     ...inTheOpen,
@@ -88,14 +90,14 @@ export const schema = z
 
 export type EmailSettings = SettingsOf<typeof schema>
 
-/** With the port and the security that are really used. */
+/** The email settings with the effective port and security mode filled in. */
 export type SmtpSettings = EmailSettings & { readonly port: number }
 
-/** E-mail by a mail server of yours (SMTP, RFC 5321). */
+/** The channel driver that sends email through an SMTP server (RFC 5321). */
 export const emailDriver = {
   type: 'email',
   schema,
-  // No server says what it takes. Providers of mailboxes begin to refuse at some dozens a minute.
+  // SMTP servers do not advertise a rate limit. Mailbox providers start to reject at a few dozen messages per minute.
   rate: { burst: 20, refillMs: 5_000 },
   schemes: ['smtp', 'smtps'],
   fromUrl,
@@ -106,7 +108,7 @@ export const emailDriver = {
   },
 } satisfies ChannelDriver<EmailSettings>
 
-/** Ours, and those of shoutrrr (pkg/services/email/smtp/smtp_config.go). */
+/** The query parameters of a short URL, including shoutrrr's names (pkg/services/email/smtp/smtp_config.go). */
 const NAMES = {
   from: 'from',
   fromaddress: 'from',
@@ -122,17 +124,18 @@ const NAMES = {
   auth: 'auth',
   timeout: 'timeout',
 }
-/** STARTTLS is always required where it is used. */
+/** `requirestarttls` can be ignored because STARTTLS is always mandatory when it is used. */
 const IGNORED = ['fromname', 'subject', 'title', 'usehtml', 'requirestarttls']
 const ENCRYPTIONS: Readonly<Record<string, Security>> = { none: 'none', explicittls: 'starttls', implicittls: 'tls' }
 
 /**
- * `smtp://user:password@host:587/?from=watchdog@example.org&to=anna@example.org,ben@example.org` with STARTTLS, and
- * `smtps://` with TLS from the first byte. `security=none` takes the encryption away, and then no password is taken.
+ * Parses `smtp://user:password@host:587/?from=watchdog@example.org&to=anna@example.org,ben@example.org`, which uses
+ * STARTTLS, or `smtps://`, which uses implicit TLS. `security=none` disables encryption and cannot be combined with a
+ * password.
  */
 export function fromUrl(url: URL): FromUrl<EmailSettings> {
   const options = optionsOf(url, NAMES, IGNORED)
-  // A stranger's name is not repeated: a forgotten `&` makes a password part of it.
+  // The unknown parameter is not quoted, because a missing `&` could make a password part of its name.
   if (options === undefined) return wrong(`only ${Object.keys(NAMES).join(', ')} may follow the ?`)
   if (url.protocol === 'smtps:' && options.get('security')) return wrong('smtps:// is TLS from the first byte already')
   if (url.pathname !== '' && url.pathname !== '/') return wrong('nothing is expected between the host and the ?')
@@ -159,7 +162,7 @@ export function fromUrl(url: URL): FromUrl<EmailSettings> {
   return { ok: true, settings: { ...parsed.data, ...(password === '' ? {} : { password: new Disclosed(password) }) } }
 }
 
-/** What is neither ours nor shoutrrr's is refused by the schema. */
+/** Returns the security mode of a short URL. An unknown value is passed on for the schema to reject. */
 function securityIn({ protocol, port }: URL, options: Options): string {
   if (protocol === 'smtps:') return 'tls'
   const encryption = options.get('encryption')?.toLowerCase() ?? 'auto'
@@ -169,7 +172,10 @@ function securityIn({ protocol, port }: URL, options: Options): string {
   return options.isYes('starttls', true) === false ? 'none' : 'starttls'
 }
 
-/** In a query a plus that is not escaped is a space, which no address has. */
+/**
+ * Splits lists of addresses. An unescaped plus in a query decodes to a space, so spaces are turned back into plus
+ * signs.
+ */
 function addressesIn(lists: readonly string[]): string[] {
   return lists.flatMap((list) => list.split(',')).map((one) => one.trim().replaceAll(' ', '+'))
 }

@@ -62,7 +62,7 @@ async function send(port: number, security: EmailSettings['security'], own: Try 
 }
 
 const login = { user: 'watchdog', password: new Disclosed(PASSWORD) }
-/** Every failure that a test sees goes through here, so that none of them says the password. */
+/** Every test passes its failures through here, which asserts that they do not contain the password. */
 function failure(outcome: SendOutcome) {
   const text = JSON.stringify(outcome)
   for (const secret of [PASSWORD, 'hunter2', Buffer.from(PASSWORD).toString('base64').slice(0, 12)]) {
@@ -71,8 +71,8 @@ function failure(outcome: SendOutcome) {
   return outcome
 }
 
-describe('a mail arrives', () => {
-  it.each(['starttls', 'tls', 'none'] as const)('over %s, for all recipients', async (security) => {
+describe('delivery', () => {
+  it.each(['starttls', 'tls', 'none'] as const)('a mail reaches all recipients over %s', async (security) => {
     const server = await mailServer(security)
     expect(await send(server.port, security, { helo: 'pve1.lan' })).toEqual({ ok: true, ref: '<n42-mail@example.org>' })
     const [mail] = server.mails
@@ -88,7 +88,7 @@ describe('a mail arrives', () => {
     await expect.poll(() => server.open).toBe(0)
   })
 
-  it('after a login, in each way that servers know', async () => {
+  it('a mail is delivered after logging in with each supported method', async () => {
     for (const method of ['PLAIN', 'LOGIN']) {
       const manners: Manners = { login: (_, password) => (password === PASSWORD ? undefined : [535, 'no']) }
       const server = await mailServer('starttls', manners, { authOptional: false, authMethods: [method] })
@@ -97,7 +97,7 @@ describe('a mail arrives', () => {
     }
   })
 
-  it('of an incident that fired and was resolved, in one thread', async () => {
+  it('the firing and resolved mails of an incident share a thread', async () => {
     const server = await mailServer('none')
     await send(server.port, 'none')
     const alerts = [sampleAlert({ status: 'resolved', event: 'resolved', endsMs: Date.UTC(2026, 2, 1, 2, 25) })]
@@ -109,7 +109,7 @@ describe('a mail arrives', () => {
     expect(resolved?.parts[0]?.text).toContain('resolved 2026-03-01 03:25')
   })
 
-  it('with a dot, a long line and any character, byte by byte', async () => {
+  it('a mail with a dot, a long line and any character arrives intact', async () => {
     const server = await mailServer('none')
     const description = `.\n..\n.hidden ${'é'.repeat(5_000)} 🔥`
     await send(server.port, 'none', { message: sampleMessage({ alerts: [sampleAlert({ description })] }) })
@@ -118,7 +118,7 @@ describe('a mail arrives', () => {
     expect(Math.max(...(mail?.raw.split('\r\n') ?? []).map((line) => line.length))).toBeLessThanOrEqual(998)
   })
 
-  it('and a CR LF in a label adds nothing to it', async () => {
+  it('a CR LF in a label injects nothing into the mail', async () => {
     const server = await mailServer('none')
     const evil = 'x\r\n.\r\nMAIL FROM:<evil@example.com>\r\nRCPT TO:<victim@example.com>\r\nSubject: y'
     const alerts = [sampleAlert({ summary: evil, labels: { alertname: evil }, annotations: { [evil]: evil } })]
@@ -129,7 +129,7 @@ describe('a mail arrives', () => {
     expect(parseMail(server.mails[0]?.raw ?? '').header('subject')).toContain('MAIL FROM')
   })
 
-  it('for one of two recipients, and says who does not get it', async () => {
+  it('if one of two recipients is rejected, the mail is delivered and the rejection is noted', async () => {
     const server = await mailServer('none', {
       recipient: (address) => (address.startsWith('ben') ? [550, '5.1.1 nobody of this name'] : undefined),
     })
@@ -141,7 +141,7 @@ describe('a mail arrives', () => {
     expect(server.mails[0]?.to).toEqual(['anna@example.org'])
   })
 
-  it('for one of two recipients, and later for the other one alone', async () => {
+  it('a temporarily rejected recipient gets the mail later, without a duplicate for the other', async () => {
     let answer: Manners['recipient'] = () => [451, '4.7.1 greylisted']
     const server = await mailServer('none', { recipient: (to) => (to.startsWith('ben') ? answer?.(to) : undefined) })
     const rest = '["ben@example.org"]'
@@ -160,12 +160,12 @@ describe('a mail arrives', () => {
     expect(server.mails).toHaveLength(2)
   })
 
-  it('to whoever is left only once the server is there again', async () => {
+  it('the remaining recipients get the mail once the server is back', async () => {
     const progress = '["ben@example.org"]'
     expect(await send(await closedPort(), 'none', { progress })).toMatchObject({ code: 'unreachable', advice: 'later' })
   })
 
-  it('also through a server that speaks the oldest SMTP', async () => {
+  it('a mail is delivered through a server without SMTP extensions', async () => {
     const said: string[] = []
     const { port } = await raw((socket) => {
       let body = false
@@ -188,9 +188,9 @@ describe('a mail arrives', () => {
   })
 })
 
-describe('whom it trusts', () => {
+describe('certificate verification', () => {
   it.each(['starttls', 'tls'] as const)(
-    'with %s: the pinned certificate, its authority, or anybody where configured',
+    '%s accepts the pinned certificate, the pinned authority, or any certificate if configured',
     async (security) => {
       const server = await mailServer(security, {}, {})
       for (const tls of [{ fingerprint }, { ca: join(directory, 'ca.pem') }, { verify: false } as const]) {
@@ -200,7 +200,7 @@ describe('whom it trusts', () => {
     },
   )
 
-  it.each(['starttls', 'tls'] as const)('with %s: nobody else, who gets neither login nor mail', async (security) => {
+  it.each(['starttls', 'tls'] as const)('%s sends neither login nor mail to an untrusted server', async (security) => {
     const server = await mailServer(security)
     const other = { fingerprint: fingerprint.replace(/^../, fingerprint.startsWith('00') ? '11' : '00') }
     for (const tls of [undefined, other, { ca: join(directory, 'other.pem') }, { ca: join(directory, 'none.pem') }]) {
@@ -215,13 +215,13 @@ describe('whom it trusts', () => {
     await expect.poll(() => server.open).toBe(0)
   })
 
-  it('nobody who offers no STARTTLS', async () => {
+  it('nothing is sent to a server that does not offer STARTTLS', async () => {
     const server = await mailServer('none')
     expect(failure(await send(server.port, 'starttls', login))).toMatchObject({ code: 'tls', advice: 'later' })
     expect([server.logins, server.mails]).toEqual([[], []])
   })
 
-  it('nobody who speaks plainly where TLS was meant, or the other way round', async () => {
+  it('a mismatch between plain and TLS ports is a failure', async () => {
     const plain = await mailServer('none')
     expect(failure(await send(plain.port, 'tls', login))).toMatchObject({ code: 'tls', mayHaveArrived: false })
     const secure = await mailServer('tls')
@@ -230,7 +230,7 @@ describe('whom it trusts', () => {
   })
 })
 
-describe('a server that says no', () => {
+describe('rejections', () => {
   const cases: [string, Manners, Try, object][] = [
     ['too busy', { connect: () => [421, '4.3.2 come back'] }, {}, { code: 'server-error', advice: 'later' }],
     ['to everybody', { connect: () => [554, 'go away'] }, {}, { code: 'server-error', advice: 'later' }],
@@ -251,7 +251,7 @@ describe('a server that says no', () => {
     ['to its size', { data: () => [552, '5.3.4 big'] }, {}, { code: 'too-large', advice: 'plain' }],
     ['to the size of the plain', { data: () => [552, 'big'] }, { plain: true }, { code: 'too-large', advice: 'never' }],
   ]
-  it.each(cases)('%s', async (_, manners, own, expected) => {
+  it.each(cases)('an SMTP rejection is classified: %s', async (_, manners, own, expected) => {
     for (const more of [{}, { hidePIPELINING: true }]) {
       const server = await mailServer('starttls', manners, more)
       const outcome = failure(await send(server.port, 'starttls', own))
@@ -261,13 +261,13 @@ describe('a server that says no', () => {
     }
   })
 
-  it('to some recipients for now and to the others permanently: there is another try', async () => {
+  it('a mail is retried if some recipients are rejected temporarily and the others permanently', async () => {
     const manners: Manners = { recipient: (to) => (to.startsWith('anna') ? [450, '4.2.0 gray'] : [550, '5.1.1 who?']) }
     const server = await mailServer('none', manners)
     expect(await send(server.port, 'none')).toMatchObject({ code: 'server-error', advice: 'later' })
   })
 
-  it('by announcing how much it takes', async () => {
+  it('a mail above the announced size limit is reported as too large', async () => {
     const server = await mailServer('none', {}, { size: 1_000 })
     const sentence = 'the mail is larger than the mail server takes, which is 1,000 bytes'
     expect(await send(server.port, 'none')).toMatchObject({ code: 'too-large', advice: 'plain', sentence })
@@ -276,12 +276,12 @@ describe('a server that says no', () => {
     expect(await send(small.port, 'none', { plain: true })).toMatchObject({ code: 'too-large', advice: 'never' })
   })
 
-  it('by not taking logins at all', async () => {
+  it('a server without AUTH is reported as rejecting the credentials', async () => {
     const server = await mailServer('starttls', {}, { disabledCommands: ['AUTH'] })
     expect(await send(server.port, 'starttls', login)).toMatchObject({ code: 'credentials-refused', advice: 'later' })
   })
 
-  it('and repeats the password', async () => {
+  it('a password that the server echoes is redacted', async () => {
     const token = Buffer.from(`\0watchdog\0${PASSWORD}`).toString('base64')
     const echo = `5.7.8 ${PASSWORD} ${encodeURIComponent(PASSWORD)} ${token} is wrong\u001b[31m`
     const server = await mailServer('starttls', { login: () => [535, echo] })
@@ -292,8 +292,8 @@ describe('a server that says no', () => {
   })
 })
 
-describe('a server that fails', () => {
-  it('nobody is there', async () => {
+describe('server failures', () => {
+  it('a closed SMTP port is reported as unreachable', async () => {
     expect(await send(await closedPort(), 'none')).toMatchObject({
       code: 'unreachable',
       advice: 'later',
@@ -306,12 +306,12 @@ describe('a server that fails', () => {
   it.each([
     ['before its greeting', undefined],
     ['after its greeting', '220 hello\r\n'],
-  ])('hangs up %s', async (_, greeting) => {
+  ])('a server that hangs up %s is reported as unreachable', async (_, greeting) => {
     const { port } = await raw((socket) => (greeting === undefined ? socket.end() : socket.end(greeting)))
     expect(await send(port, 'none')).toMatchObject({ code: 'unreachable', advice: 'later', mayHaveArrived: false })
   })
 
-  it('speaks something else', async () => {
+  it('a server that does not speak SMTP is a retryable failure', async () => {
     const { port } = await raw((socket) => socket.end('SSH-2.0-OpenSSH_9.2\r\n'))
     expect(await send(port, 'none')).toMatchObject({ ok: false, advice: 'later', mayHaveArrived: false })
     const endless = await raw((socket) => {
@@ -324,24 +324,31 @@ describe('a server that fails', () => {
     ['at the sender', { sender: () => 'drop' as const }, false],
     ['at a recipient', { recipient: () => 'drop' as const }, false],
     ['once it has the mail, which may have arrived', { data: () => 'drop' as const }, true],
-  ])('drops the connection %s', async (_, manners: Manners, mayHaveArrived) => {
-    const server = await mailServer('starttls', manners)
-    expect(await send(server.port, 'starttls')).toMatchObject({ code: 'unreachable', advice: 'later', mayHaveArrived })
-  })
+  ])(
+    'a server that drops the connection %s is reported as unreachable',
+    async (_, manners: Manners, mayHaveArrived) => {
+      const server = await mailServer('starttls', manners)
+      expect(await send(server.port, 'starttls')).toMatchObject({
+        code: 'unreachable',
+        advice: 'later',
+        mayHaveArrived,
+      })
+    },
+  )
 
   it.each([
     ['at the greeting', { connect: () => 'hang' as const }, false],
     ['at the login', { login: () => 'hang' as const }, false],
     ['at the sender', { sender: () => 'hang' as const }, false],
     ['once it has the mail, which may have arrived', { data: () => 'hang' as const }, true],
-  ])('hangs %s', async (_, manners: Manners, mayHaveArrived) => {
+  ])('a server that hangs %s causes a timeout', async (_, manners: Manners, mayHaveArrived) => {
     const server = await mailServer('starttls', manners)
     const outcome = failure(await send(server.port, 'starttls', { ...login, timeout: 500 }))
     expect(outcome).toMatchObject({ code: 'timeout', advice: 'later', mayHaveArrived })
     await expect.poll(() => server.open).toBe(0)
   })
 
-  it('drips: the time for all of it is limited, whatever it says', async () => {
+  it('the timeout covers the whole session even if the server keeps sending data', async () => {
     const drips = new Set<NodeJS.Timeout>()
     const { port } = await raw((socket) => {
       const drip = setInterval(() => socket.write('220-patience\r\n'), 20)
@@ -353,8 +360,8 @@ describe('a server that fails', () => {
   })
 })
 
-describe('giving up', () => {
-  it('ends at once, and says whether the mail had left', async () => {
+describe('cancellation', () => {
+  it('an aborted delivery ends immediately and reports whether the mail was sent', async () => {
     for (const [manners, mayHaveArrived] of [
       [{ sender: () => 'hang' }, false],
       [{ data: () => 'hang' }, true],
@@ -378,15 +385,15 @@ describe('giving up', () => {
     }
   })
 
-  it('before the beginning connects to nobody', async () => {
+  it('a delivery that is aborted in advance sends nothing', async () => {
     const server = await mailServer('none')
     expect(await send(server.port, 'none', { signal: AbortSignal.abort() })).toMatchObject({ code: 'aborted' })
     expect(server.mails).toEqual([])
   })
 })
 
-describe('a password that is not there', () => {
-  it('is a failure with its reason, and another try', async () => {
+describe('a missing password', () => {
+  it('a missing SMTP password is a retryable failure that names the cause', async () => {
     const password = new Secret({ file: join(directory, 'none') })
     expect(await send(1, 'starttls', { user: 'watchdog', password })).toMatchObject({
       code: 'secret-missing',

@@ -10,7 +10,7 @@ import { fewWords, refused, withSecrets } from '../outcome.ts'
 import { compose, idsOf } from './compose.ts'
 import type { SmtpSettings } from './driver.ts'
 
-/** Mails a message to all recipients at once, on a connection of its own. Every try of a message has one Message-ID. */
+/** Sends each message to all recipients over a new SMTP connection. All attempts use the same Message-ID. */
 export class EmailNotifier implements Notifier {
   readonly name: string
   readonly type = 'email'
@@ -22,7 +22,9 @@ export class EmailNotifier implements Notifier {
     this.#settings = settings
   }
 
-  /** `ref` is the Message-ID; nothing can be done with it. `progress` names the recipients that have nothing yet. */
+  /**
+   * Sends the message. `ref` is the Message-ID and is only informational. `progress` lists the remaining recipients.
+   */
   send({ message, plain, progress }: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return withSecrets(async () => {
       const settings = this.#settings
@@ -33,7 +35,7 @@ export class EmailNotifier implements Notifier {
       const bytes = await compose(message, settings, plain)
       const ended = await converse({ ...settings, to }, login, bytes, signal)
       const secrets = login === undefined ? [] : spellings(login)
-      // That nobody is left who takes it is a failure only where nobody has it.
+      // If all remaining recipients are rejected, that is a failure only if no recipient got the message earlier.
       const refused = ended.ok || left !== undefined ? ended.refused : undefined
       if (refused === undefined) return outcomeOf(ended as Trouble, { plain, timeoutMs: settings.timeout, secrets })
       const note = noteOf(refused, settings.to.length, secrets)
@@ -53,7 +55,7 @@ export class EmailNotifier implements Notifier {
   }
 }
 
-/** Undefined where the message is for everybody. */
+/** Returns the remaining recipients, or undefined if the message goes to all of them. */
 function leftIn(progress: string | undefined): readonly string[] | undefined {
   const found = parseJson(progress ?? '')
   return Array.isArray(found) ? found : undefined
@@ -63,7 +65,7 @@ function loginOf({ user, password }: SmtpSettings): Login | undefined {
   return user === undefined || password === undefined ? undefined : { user, pass: password.reveal() }
 }
 
-/** Every form in which the password goes over the wire, since a server may repeat what it received. */
+/** Returns every encoding in which the password is sent, so that it can be redacted if the server echoes it. */
 function spellings({ user, pass }: Login): string[] {
   const base64 = (text: string) => Buffer.from(text).toString('base64')
   return [pass, base64(pass), base64(`\0${user}\0${pass}`)]
@@ -74,8 +76,8 @@ const CLOSING_MS = 1_000
 type Login = { readonly user: string; readonly pass: string }
 
 /**
- * One conversation with the mail server about one message, on a connection of its own. Never throws for what a network
- * or a server can do, and leaves no connection behind but one that is closing.
+ * Runs one SMTP session for one message. It never throws for network or server errors, and always closes the
+ * connection.
  */
 async function converse(
   settings: SmtpSettings,
@@ -92,7 +94,7 @@ async function converse(
   let socket: Socket | undefined
   let server: Server | undefined
   try {
-    // Nothing may be awaited between the socket's connection and the library's taking it over.
+    // There must be no `await` between the socket connecting and the library taking it over.
     socket = connect({ host: settings.host, port: settings.port })
     await once(socket, 'connect', { signal: stop })
     at.stage = 'greeting'
@@ -122,7 +124,7 @@ async function converse(
   }
 }
 
-/** The SMTP library's connection with each step as a promise, which also fails where the connection does. */
+/** Wraps the SMTP library's connection so that each step is a promise, which also rejects if the connection fails. */
 class Server {
   readonly #connection: SMTPConnection
   readonly #pin: Pin | undefined
@@ -141,7 +143,7 @@ class Server {
       requireTLS: security === 'starttls',
       ignoreTLS: security === 'none',
       ...(helo === undefined ? {} : { name: helo }),
-      // The certificate is looked at before anything is sent: `refusal`.
+      // The pinned certificate is verified separately, before any credentials or mail are sent.
       tls: pin === undefined ? {} : { secureContext: pin.context, rejectUnauthorized: false },
       connectionTimeout: timeout,
       greetingTimeout: timeout,
@@ -151,17 +153,18 @@ class Server {
     const { promise, reject } = this.#failure
     promise.catch(() => {})
     this.#connection.on('error', reject)
-    // The end comes just before the error that a 421 makes of the step at hand, which says more.
+    // After a 421, `end` fires just before the more informative error of the current step, so this rejection is
+    // deferred.
     this.#connection.once('end', () => setImmediate(() => reject(Object.assign(new Error(), { code: 'ECONNECTION' }))))
     stop.addEventListener('abort', () => reject(stop.reason), { once: true })
   }
 
-  /** Up to the answer to EHLO, within TLS where that is wanted. Nothing secret has been said then. */
+  /** Runs the session up to the EHLO response, over TLS if configured. No secrets have been sent at that point. */
   async greet(): Promise<void> {
     await this.#step((done) => this.#connection.connect((error) => done(error)))
   }
 
-  /** Why nothing may be sent to this server; undefined where it may. */
+  /** Returns why the connection cannot be trusted, or undefined if it can. */
   refusal(): string | undefined {
     if (!this.#encrypted) return undefined
     const socket = this.#connection._socket
@@ -174,7 +177,7 @@ class Server {
     await this.#step((done) => connection.login({ user: login.user, pass: login.pass }, (error) => done(error)))
   }
 
-  /** `begun` is called when the server has taken the envelope and the message leaves, all of it at once. */
+  /** Sends the mail. `begun` is called after the server accepts the envelope, when the whole body is written. */
   async send({ from, to }: SmtpSettings, message: Buffer, begun: () => void): Promise<Taken> {
     const body = Readable.from(lastMoment(message, begun), { objectMode: false })
     const envelope = { from, to: [...to], size: message.length }
@@ -184,14 +187,14 @@ class Server {
     return { ok: true, refused: refusalsOf((info?.rejectedErrors ?? []) as readonly LibraryRefusal[]) }
   }
 
-  /** QUIT, without waiting for what is said to it. */
+  /** Sends QUIT without waiting for the reply. */
   leave(): void {
     this.#left = true
     this.#connection.quit()
     this.#connection.close()
   }
 
-  /** At once, unless it is on its way out. The plain socket below TLS is not to be touched: it belongs to that. */
+  /** Closes the connection immediately unless QUIT was sent. The TCP socket is left to the TLS socket that owns it. */
   close(): void {
     if (this.#left) return
     const socket = this.#connection._socket
@@ -212,29 +215,29 @@ function* lastMoment(message: Buffer, begun: () => void): Generator<Buffer> {
   yield message
 }
 
-/** How far a conversation with a mail server came. */
+/** The stages of an SMTP session. */
 export const STAGES = ['connect', 'greeting', 'login', 'envelope', 'body'] as const
 type Stage = (typeof STAGES)[number]
 
-/** Why a message was not sent: facts for `outcomeOf`. The reply is the server's own and may hold anything. */
+/** The details of a failed SMTP session. The reply comes from the server and is untrusted. */
 type Trouble = {
   readonly ok: false
   readonly stage: Stage
   readonly why: 'stopped' | 'timeout' | 'untrusted' | 'broken'
-  /** The whole body had left, with the dot that ends it. */
+  /** Whether the whole body was sent, including the terminating dot. */
   readonly handed: boolean
-  /** Of the system or of the SMTP library: ECONNREFUSED, EAUTH, ... */
+  /** The error code from the system or the SMTP library, such as ECONNREFUSED or EAUTH. */
   readonly code?: string
-  /** What the server answered last, where an answer is what ended it. */
+  /** The server's reply, if a reply ended the session. */
   readonly reply?: string
   readonly replyCode?: number
-  /** The command that it answered. */
+  /** The command that the server replied to. */
   readonly command?: string
-  /** Where it was all recipients that were refused: each of them. */
+  /** The rejection of each recipient, if all of them were rejected. */
   readonly refused?: readonly Refusal[]
-  /** The largest mail that the server takes, where ours is larger. */
+  /** The server's size limit, if the mail exceeds it. */
   readonly maxBytes?: number
-  /** A sentence about the certificate. */
+  /** The description of a certificate problem. */
   readonly sentence?: string
 }
 
@@ -247,7 +250,7 @@ function refusalsOf(errors: readonly LibraryRefusal[]): readonly Refusal[] {
   return errors.map(({ recipient = '', response = '' }) => ({ recipient, reply: response }))
 }
 
-/** What the SMTP library throws. */
+/** The shape of the errors that the SMTP library throws. */
 type LibraryError = {
   readonly message?: string
   readonly code?: string
@@ -256,7 +259,7 @@ type LibraryError = {
   readonly responseCode?: number | false
   readonly command?: string | false
   readonly rejectedErrors?: readonly LibraryRefusal[]
-  /** Only the system's own errors have one. */
+  /** The failed system call. Only system errors have this field. */
   readonly syscall?: string
 }
 
@@ -280,9 +283,9 @@ function troubleOf(error: unknown, at: Pick<Trouble, 'stage' | 'handed'>): Troub
 type Refused = Extract<SendOutcome, { ok: false }>
 
 const TLS_CODE = /^(?:ETLS|ERR_TLS|ERR_SSL|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|EPROTO$)/
-/** RFC 4954: a login is wanted first, is too weak, or was refused. */
+/** These reply codes mean that authentication is required, too weak or rejected (RFC 4954). */
 const LOGIN_WANTED = new Set([530, 534, 535, 538])
-/** Postfix and Exim in their own words: the name we greeted with, or the address that we call from. */
+/** Matches Postfix and Exim replies that reject the client's HELO name or IP address rather than the message. */
 const ABOUT_US = /\b(?:helo|ehlo|client host)\b/i
 const WHILE: Readonly<Record<Stage, string>> = {
   connect: 'while connecting',
@@ -292,12 +295,12 @@ const WHILE: Readonly<Record<Stage, string>> = {
   body: 'while it took the message',
 }
 
-/** What was asked for, and what must not be repeated of an answer. */
+/** The parameters of a delivery attempt, and the secrets to redact from the server's replies. */
 export type Tried = { readonly plain: boolean; readonly timeoutMs: number; readonly secrets: readonly string[] }
 
 /**
- * What a failed conversation means. 4yz is another try, 5yz the end of this message (RFC 5321, 4.2.1), but only where it
- * is the message that was refused: a login, a greeting or a certificate can be fixed while messages wait.
+ * Classifies a failed session. A 4yz reply is retried. A 5yz reply is permanent (RFC 5321, 4.2.1) only if it rejects
+ * the message itself, because a login, greeting or certificate problem can be fixed while messages are queued.
  */
 function outcomeOf(trouble: Trouble, tried: Tried): Refused {
   const { stage, why, handed, replyCode } = trouble
@@ -333,26 +336,29 @@ function answered(replyCode: number, { stage, reply = '', command }: Trouble, { 
   if (command === 'STARTTLS') return refused('tls', 'later', `it offers no STARTTLS: ${said}`)
   if (stage === 'login') return refused(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
   if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return refused('server-error', 'later', said)
-  // A greeting that is refused is reported late: many servers wait for the first recipient with it.
+  // Many servers delay the rejection of a greeting until the first recipient.
   if (ABOUT_US.test(reply)) return refused('server-error', 'later', said)
   if (LOGIN_WANTED.has(replyCode)) return refused('credentials-refused', 'later', said)
-  // The session was in another state than it should be, which a new one is not.
+  // A 503 means that the session was in the wrong state, which a new session will fix.
   if (replyCode === 503) return refused('server-error', 'later', said)
   if (replyCode === 552 || /^\d{3}[ -]5\.(?:2\.3|3\.4)\b/.test(reply)) {
-    // RFC 5321, 4.5.3.1.10: of a recipient it is the old form of 452.
+    // In reply to RCPT TO, 552 is the obsolete form of 452 (RFC 5321, 4.5.3.1.10).
     if (command === 'RCPT TO' && replyCode === 552) return refused('server-error', 'later', said)
     return refused('too-large', degrade, said)
   }
-  // After the body it is what is in it that was refused; before, it is who sends it or who gets it.
+  // A rejection after the body concerns the content. An earlier one concerns the sender or the recipients.
   return refused('rejected', stage === 'body' ? degrade : 'never', said)
 }
 
-/** Whether a refused recipient is worth another try: 4yz, and 552, which is the old form of 452 (RFC 5321, 4.5.3.1.10). */
+/**
+ * Reports whether a recipient's rejection is temporary. That includes 552, the obsolete form of 452 (RFC 5321,
+ * 4.5.3.1.10).
+ */
 function isForNow(reply: string): boolean {
   return /^(?:4\d\d|552)\b/.test(reply) || ABOUT_US.test(reply)
 }
 
-/** What is to be said of a message that some of its recipients do not get. */
+/** Returns a note that lists the recipients that the server rejected. */
 function noteOf(refusals: readonly Refusal[], all: number, secrets: readonly string[]): string | undefined {
   const [first] = refusals
   if (first === undefined) return undefined

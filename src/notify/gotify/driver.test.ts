@@ -6,7 +6,7 @@ import { gotifyDriver } from './driver.ts'
 const { schema } = gotifyDriver
 
 describe('settings', () => {
-  it('are a server and a token', () => {
+  it('a Gotify channel needs only a server and a token', () => {
     const settings: GotifySettings = schema.parse({ server: 'https://h/gotify//', token: { env: 'T' } })
     expect(settings).toMatchObject({ server: 'https://h/gotify', timeout: 10_000 })
   })
@@ -16,11 +16,11 @@ describe('settings', () => {
     [{ server: 'https://h', token: 'inline' }, 'token'],
     [{ server: 'https://h?token=x', token: { env: 'T' } }, 'server'],
     [{ server: 'https://h', token: { env: 'T' }, timeout: '1ms' }, 'timeout'],
-  ])('%j are refused', (settings, path) => {
+  ])('the Gotify settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  it('are all described', () => {
+  it('every Gotify setting has a description', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input' })
     expect(Object.entries(properties).filter(([, value]) => !Object.hasOwn(Object(value), 'description'))).toEqual([])
   })
@@ -33,7 +33,7 @@ describe('a short URL', () => {
     ['gotify://h:81/path/to/gotify/AzyoeNS.D4iJLVa?disabletls=yes', 'http://h:81/path/to/gotify'],
     ['gotify://h/AzyoeNS.D4iJLVa?DisableTLS=No', 'https://h'],
     ['gotify://h/AzyoeNS.D4iJLVa?priority=8&title=x&useheader=yes&extras=%7B%7D', 'https://h'],
-  ])('%s', (text, server) => {
+  ])('the Gotify short URL %s is parsed', (text, server) => {
     const found = gotifyDriver.fromUrl(new URL(text))
     if (!found.ok) throw new Error(found.sentence)
     expect(found.settings).toMatchObject({ server, timeout: 10_000 })
@@ -41,7 +41,7 @@ describe('a short URL', () => {
     expect(JSON.stringify(found)).not.toContain('Azyoe')
   })
 
-  it('may trust any certificate', () => {
+  it('a Gotify short URL can turn off certificate verification', () => {
     const found = gotifyDriver.fromUrl(new URL('gotify://h/token?insecureskipverify=yes'))
     expect(found).toMatchObject({ ok: true, settings: { tls: { verify: false } } })
   })
@@ -54,7 +54,7 @@ describe('a short URL', () => {
     'gotify://host/s3cret%zz',
     'gotify://host/s3cret?disabletls=perhaps',
     'gotify://host/token?s3cret=1',
-  ])('%s is refused without repeating it', (text) => {
+  ])('the short URL %s is rejected without being quoted', (text) => {
     const found = gotifyDriver.fromUrl(new URL(text))
     expect(found.ok).toBe(false)
     expect(JSON.stringify(found)).not.toContain('s3cret')

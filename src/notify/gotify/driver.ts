@@ -23,14 +23,14 @@ const FORM =
   'gotify://HOST/TOKEN, with a path before the token where Gotify lives below one, and ?disabletls=yes without TLS'
 
 const NAMES = { disabletls: 'disabletls', insecureskipverify: 'insecureskipverify' }
-/** The token is always sent in a header. */
+/** `useheader` can be ignored because the token is always sent in a header. */
 const IGNORED = ['priority', 'title', 'useheader', 'date', 'extras']
 
-/** A Gotify server. */
+/** The channel driver for Gotify. */
 export const gotifyDriver = {
   type: 'gotify',
   schema,
-  // Gotify limits nothing by itself.
+  // Gotify has no rate limit of its own.
   rate: { burst: 50, refillMs: 200 },
   schemes: ['gotify'],
   fromUrl,

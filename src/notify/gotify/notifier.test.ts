@@ -33,14 +33,14 @@ const many = sampleMessage({
 })
 
 describe('a message', () => {
-  it('opens the card of its alert when it is tapped', async () => {
+  it('tapping a Gotify message opens the card of its alert', async () => {
     const { manners, send } = await lab()
     const pageUrl = 'https://dog.example.org/#/alerts/7'
     await send(rich(sampleMessage({ alerts: [sampleAlert({ pageUrl, link: 'https://pve3.example.org/' })] })))
     expect(manners.messages).toMatchObject([{ extras: { 'client::notification': { click: { url: pageUrl } } } }])
   })
 
-  it('arrives as plain text with priority and a link', async () => {
+  it('a Gotify message arrives as plain text with a priority and a link', async () => {
     const { manners, send } = await lab()
     const alerts = [sampleAlert({ link: 'https://pve3.example.org:8006/' })]
     expect(await send(rich(sampleMessage({ alerts })))).toEqual({ ok: true, ref: '1' })
@@ -63,13 +63,16 @@ describe('a message', () => {
     ['info', 'notice', 'alerts', 2],
     ['emergency', 'resolved', 'alerts', 4],
     ['critical', 'firing', 'drill', 2],
-  ] as const)('%s, %s, %s has priority %i', async (severity, status, kind, priority) => {
-    const { manners, send } = await lab()
-    await send(rich(sampleMessage({ severity, status, kind })))
-    expect(manners.messages[0]?.priority).toBe(priority)
-  })
+  ] as const)(
+    'a Gotify message with severity %s, status %s and kind %s has priority %i',
+    async (severity, status, kind, priority) => {
+      const { manners, send } = await lab()
+      await send(rich(sampleMessage({ severity, status, kind })))
+      expect(manners.messages[0]?.priority).toBe(priority)
+    },
+  )
 
-  it('shows markup as text and opens nothing but web pages', async () => {
+  it('a Gotify message shows markup literally and links only to web pages', async () => {
     const { manners, send } = await lab()
     const evil = '<img src=x> ![x](http://evil/) \r\nX-Gotify-Key: y'
     const alerts = [sampleAlert({ description: evil, link: 'javascript:alert(1)', runbookUrl: 'file:///etc/passwd' })]
@@ -78,18 +81,18 @@ describe('a message', () => {
     expect(manners.messages[0]?.extras).toEqual({ 'client::display': { contentType: 'text/plain' } })
   })
 
-  it('in its plain form has no extras', async () => {
+  it('the plain Gotify form has no extras', async () => {
     const { manners, send } = await lab()
     await send({ message: sampleMessage(), plain: true })
     expect(manners.messages[0]).not.toHaveProperty('extras')
   })
 
-  it('reaches a server below a path', async () => {
+  it('a message reaches a Gotify server with a base path', async () => {
     const { send } = await lab({ path: '/push/gotify' })
     expect(await send(rich())).toMatchObject({ ok: true })
   })
 
-  it('never breaks a limit of the server, and loses no alert, in both forms', async () => {
+  it("both Gotify forms respect the server's limits and lose no alert", async () => {
     const { manners, send } = await lab()
     await fc.assert(
       fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
@@ -107,8 +110,8 @@ describe('a message', () => {
   })
 })
 
-describe('several messages', () => {
-  it('make a noise once, and go on where a fault ended them', async () => {
+describe('a message of several posts', () => {
+  it('only the first Gotify post is audible, and delivery resumes after a fault', async () => {
     const { manners, server, send } = await lab()
     const stop = server.watch(() => {
       server.mode = 'error'
@@ -125,8 +128,8 @@ describe('several messages', () => {
   })
 })
 
-describe('a server that does not', () => {
-  it.each(FAULTS)('$mode', async ({ mode, code, advice, mayHaveArrived }) => {
+describe('server failures', () => {
+  it.each(FAULTS)('the Gotify fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
     const outcome = refusalOf(await send(rich()))
@@ -136,14 +139,14 @@ describe('a server that does not', () => {
     expect(manners.messages).toHaveLength(mode === 'lost' ? 1 : 0)
   })
 
-  it('is slow', async () => {
+  it('a slow Gotify response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
     server.slowMs = 50
     expect(await send(rich())).toMatchObject({ ok: true })
   })
 
-  it('knows the token as one of a client, or not at all', async () => {
+  it('a client token or an unknown token is rejected', async () => {
     for (const token of ['client', 'nobody']) {
       const { send } = await lab({ clientToken: 'client' }, { token: new Disclosed(token) })
       const outcome = refusalOf(await send(rich()))
@@ -152,7 +155,7 @@ describe('a server that does not', () => {
     }
   })
 
-  it('cannot be asked while the token cannot be read', async () => {
+  it('nothing is sent to Gotify while the token is unreadable', async () => {
     const { send, server } = await lab({}, { token: new Secret({ file: '/nowhere/token' }) })
     expect(await send(rich())).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(server.requests).toEqual([])
@@ -160,12 +163,12 @@ describe('a server that does not', () => {
 })
 
 describe('reading back', () => {
-  it('needs the token of a client', async () => {
+  it('Gotify readBack is available only with a client token', async () => {
     const { notifier } = await lab()
     expect(notifier.readBack).toBeUndefined()
   })
 
-  it('finds what is there, and nothing else', async () => {
+  it('Gotify readBack finds only messages that exist', async () => {
     const { manners, send, notifier } = await lab({ clientToken: 'client' }, { clientToken: new Disclosed('client') })
     for (let count = 0; count < 3; count += 1) await send(rich())
     expect(await notifier.readBack?.('2', never)).toEqual({ ok: true, found: true })
@@ -174,7 +177,7 @@ describe('reading back', () => {
     expect(await notifier.readBack?.('what?', never)).toMatchObject({ ok: false })
   })
 
-  it('says why it cannot', async () => {
+  it('Gotify readBack explains its failures', async () => {
     const { server, notifier } = await lab({ clientToken: 'client' }, { clientToken: new Disclosed('s3cret') })
     const answer = await notifier.readBack?.('1', never)
     expect(answer).toMatchObject({ ok: false, sentence: expect.stringContaining('401') })

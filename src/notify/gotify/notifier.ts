@@ -9,16 +9,16 @@ import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { GotifySettings } from './driver.ts'
 
-/** Gotify documents no limit; a MySQL behind it takes 65,535 bytes of text, and nobody reads more than this on a phone. */
+/** Gotify documents no limit. A MySQL backend stores up to 65,535 bytes, and longer text is impractical on a phone. */
 const LIMITS: TextLimits = { maxTitle: 180, maxText: 12_000, size: (text) => text.length }
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
-/** An application on a Gotify server. Source: gotify.net/api-docs and gotify.net/docs/msgextras. */
+/** Sends messages as a Gotify application. See gotify.net/api-docs and gotify.net/docs/msgextras. */
 export class GotifyNotifier implements Notifier {
   readonly name: string
   readonly type = 'gotify'
   readonly edits = false
-  /** Only with a client's token: an application may not read. */
+  /** This method is available only with a client token, because an application token cannot read messages. */
   readonly readBack?: (ref: string, signal: AbortSignal) => Promise<ReadBack>
   readonly #settings: GotifySettings
 
@@ -50,7 +50,7 @@ export class GotifyNotifier implements Notifier {
     if (!Number.isSafeInteger(id)) return { ok: false, sentence: 'the message has no usable id' }
     try {
       const token = this.#settings.clientToken?.reveal() ?? ''
-      // Gotify answers the newest of those with a smaller id.
+      // Gotify returns the newest message whose ID is lower than `since`.
       const answer = await this.#call(`/message?limit=1&since=${id + 1}`, token, signal)
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
       if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, token)).sentence }
@@ -85,14 +85,17 @@ function bodyOf(message: Message, part: TextPart, plain: boolean): object {
   return {
     ...basic,
     extras: {
-      // Clients show Markdown and what it holds only where this says so; an application's default may.
+      // The content type is explicit so that clients never render Markdown, even if it is the application's default.
       'client::display': { contentType: 'text/plain' },
       ...(url === undefined ? {} : { 'client::notification': { click: { url } } }),
     },
   }
 }
 
-/** 0 to 10; on Android from 4 on with a sound, from 8 on in front of everything. Only the first part makes a noise. */
+/**
+ * Returns a priority from 0 to 10. Android plays a sound from 4 and shows a pop-up from 8. Only the first part is
+ * audible.
+ */
 function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
   if (first > 0 || kind === 'drill') return 2
   const loud = { info: 2, warning: 5, critical: 8, emergency: 10 }[severity]

@@ -8,7 +8,7 @@ const { schema } = ntfyDriver
 const fromUrl = (text: string) => ntfyDriver.fromUrl(new URL(text))
 
 describe('settings', () => {
-  it('are few where ntfy.sh is used', () => {
+  it('an ntfy.sh channel needs only a topic', () => {
     const settings: NtfySettings = schema.parse({ topic: 'mine' })
     expect(settings).toEqual({ server: 'https://ntfy.sh', topic: 'mine', timeout: 10_000 })
     expect(schema.parse({ topic: { env: 'TOPIC' }, server: 'https://push.example.org/' }).server).toBe(
@@ -25,11 +25,11 @@ describe('settings', () => {
     [{ topic: 'a', token: 'tk_inline' }, 'token'],
     [{ topic: 'a', token: { env: 'T' }, username: 'phil', password: { env: 'P' } }, 'token'],
     [{ topic: 'a', colour: 'red' }, ''],
-  ])('%j are refused', (settings, path) => {
+  ])('the ntfy settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  it('are all described', () => {
+  it('every ntfy setting has a description', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input' })
     expect(Object.entries(properties).filter(([, value]) => !Object.hasOwn(Object(value), 'description'))).toEqual([])
   })
@@ -50,7 +50,7 @@ describe('a short URL', () => {
       { server: 'https://h', topic: 'topic', also: { cache: 'no', firebase: 'no', email: 'a@b.c' } },
     ],
     ['ntfy://h/topic?cache=yes&firebase=yes', { server: 'https://h', topic: 'topic' }],
-  ])('%s', (text, expected) => {
+  ])('the ntfy short URL %s is parsed', (text, expected) => {
     const found = fromUrl(text)
     if (!found.ok) throw new Error(found.sentence)
     const revealed = Object.entries(found.settings).map(([key, value]) => [
@@ -72,7 +72,7 @@ describe('a short URL', () => {
     'ntfy://user@host/s3cret',
     'ntfy://user:%zz@host/s3cret',
     'ntfy://user:s3cret@host/topic?token=s3cret',
-  ])('%s is refused without repeating it', (text) => {
+  ])('the short URL %s is rejected without being quoted', (text) => {
     const found = fromUrl(text)
     expect(found.ok).toBe(false)
     expect(JSON.stringify(found)).not.toContain('s3cret')

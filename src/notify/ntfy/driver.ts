@@ -31,7 +31,7 @@ export const schema = z
   })
 
 export type NtfySettings = SettingsOf<typeof schema> & {
-  /** Fields of every message; only a short URL sets them. */
+  /** Extra fields to send with every message. Only a short URL can set them. */
   readonly also?: Readonly<Record<string, string>>
 }
 
@@ -46,14 +46,14 @@ const NAMES = {
   firebase: 'firebase',
   email: 'email',
 }
-/** `delay` is not among them: an alert that waits on purpose is none. */
+/** `delay` is rejected rather than ignored, because an alert must not be delayed on purpose. */
 const IGNORED = ['title', 'tags', 'priority', 'actions', 'click', 'attach', 'filename', 'icon', 'markdown']
 
-/** ntfy.sh or a server of your own. */
+/** The channel driver for ntfy.sh and self-hosted ntfy servers. */
 export const ntfyDriver = {
   type: 'ntfy',
   schema,
-  // Of a visitor: 60 requests at once, then one in five seconds. Some are left for reading back.
+  // ntfy allows each visitor a burst of 60 requests, then one every 5 s. Some are reserved for reading messages back.
   rate: { burst: 50, refillMs: 5000 },
   schemes: ['ntfy'],
   fromUrl,
@@ -79,7 +79,7 @@ function fromUrl(url: URL): FromUrl<NtfySettings> {
   if (isPlain === undefined || trustsAnybody === undefined) return wrong('disabletls... is yes or no')
   if (username === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
   if (username !== '' && password === '') return wrong('the password is missing')
-  // As other programs write it, a password alone is a token.
+  // By the convention of other programs, a password without a user is a token.
   const bearer = options.get('token') ?? (username === '' && password !== '' ? password : undefined)
   if (bearer !== undefined && username !== '') return wrong('either a token or a user with password is used')
   return {
@@ -96,7 +96,9 @@ function fromUrl(url: URL): FromUrl<NtfySettings> {
   }
 }
 
-/** What keeps messages out of a cache or away from Google, and who gets them by mail, is not ours to leave out. */
+/**
+ * Keeps the options that bypass the cache, bypass Firebase or forward by email, because ignoring them would be unsafe.
+ */
 function alsoOf(options: Options): Pick<NtfySettings, 'also'> {
   const no = (name: 'cache' | 'firebase') => (options.isYes(name, true) === true ? {} : { [name]: 'no' })
   const email = options.get('email')

@@ -47,10 +47,10 @@ const many = sampleMessage({
   ),
 })
 
-describe('a notification that is out of date', () => {
+describe('outdated notifications', () => {
   const over = sampleMessage({ key: 'n43-mail', status: 'resolved' })
 
-  it('is taken off the phones once its end is there, or without a word', async () => {
+  it('an outdated notification is cleared after its resolution is sent, or silently on an update', async () => {
     const { manners, send } = await lab()
     for (const update of [false, true]) {
       const sent = await send(plainOrNot(sampleMessage({ key: `n-${update}` })))
@@ -61,7 +61,7 @@ describe('a notification that is out of date', () => {
     expect(manners.shown.map(({ title }) => title)).toEqual(['✅ RESOLVED pve3 is down'])
   })
 
-  it('stays in a storm, in which every call is needed for messages', async () => {
+  it('notifications are not cleared during a storm, when messages need the rate limit', async () => {
     const { server, send } = await lab()
     const sent = await send(plainOrNot())
     const edit = sent.ok ? (sent.ref ?? '') : ''
@@ -69,7 +69,7 @@ describe('a notification that is out of date', () => {
     expect(server.requests.filter(({ method }) => method === 'PUT')).toHaveLength(8)
   })
 
-  it('stays where the server cannot do that, and is forgotten', async () => {
+  it('no reference is kept if the server cannot clear notifications', async () => {
     const { manners, send } = await lab()
     const { reply } = manners
     manners.reply = (request) => {
@@ -81,14 +81,14 @@ describe('a notification that is out of date', () => {
 })
 
 describe('a message', () => {
-  it('opens the card of its alert when it is tapped', async () => {
+  it('tapping an ntfy message opens the card of its alert', async () => {
     const { manners, send } = await lab()
     const pageUrl = 'https://dog.example.org/#/alerts/7'
     await send(plainOrNot(sampleMessage({ alerts: [sampleAlert({ pageUrl, link: 'https://pve3.example.org/' })] })))
     expect(manners.messages).toMatchObject([{ click: pageUrl }])
   })
 
-  it('arrives with priority, tags, and links that can be tapped', async () => {
+  it('an ntfy message arrives with a priority, tags and links', async () => {
     const { manners, send } = await lab()
     const alerts = [sampleAlert({ link: 'https://pve3.example.org:8006/' })]
     expect(await send(plainOrNot(sampleMessage({ alerts })))).toMatchObject({ ok: true })
@@ -114,13 +114,16 @@ describe('a message', () => {
     ['emergency', 'resolved', 'alerts', 3],
     ['info', 'resolved', 'alerts', 2],
     ['critical', 'firing', 'drill', 2],
-  ] as const)('%s, %s, %s has priority %i', async (severity, status, kind, priority) => {
-    const { manners, send } = await lab()
-    await send(plainOrNot(sampleMessage({ severity, status, kind })))
-    expect(manners.messages[0]?.priority).toBe(priority)
-  })
+  ] as const)(
+    'an ntfy message with severity %s, status %s and kind %s has priority %i',
+    async (severity, status, kind, priority) => {
+      const { manners, send } = await lab()
+      await send(plainOrNot(sampleMessage({ severity, status, kind })))
+      expect(manners.messages[0]?.priority).toBe(priority)
+    },
+  )
 
-  it('has at most three actions, one for each runbook', async () => {
+  it('an ntfy message has one action per runbook, up to three', async () => {
     const { manners, send } = await lab()
     const alerts = [1, 2, 2, 3, 4].map((n) =>
       sampleAlert({ runbookUrl: `https://example.org/${n}`, labels: { alertname: `Alert${n}` } }),
@@ -133,7 +136,7 @@ describe('a message', () => {
     ])
   })
 
-  it('opens nothing but web pages', async () => {
+  it('an ntfy message links only to web pages', async () => {
     const { manners, send } = await lab()
     const alerts = [sampleAlert({ link: 'intent://evil', runbookUrl: 'javascript:alert(1)' })]
     await send(plainOrNot(sampleMessage({ alerts })))
@@ -142,7 +145,7 @@ describe('a message', () => {
     expect(manners.messages[0]?.message).toContain('Runbook: javascript:alert(1)')
   })
 
-  it('shows what labels hold as text, also what ntfy would decode', async () => {
+  it('an ntfy message shows labels literally, including encoded words', async () => {
     const { manners, send } = await lab()
     const evil = '=?UTF-8?B?aGlkZGVu?= **x**\r\nX-Priority: 5'
     await send(plainOrNot(sampleMessage({ title: evil, alerts: [sampleAlert({ description: evil })] })))
@@ -153,7 +156,7 @@ describe('a message', () => {
     expect(priority).toBe(4)
   })
 
-  it('in its plain form has nothing but text', async () => {
+  it('the plain ntfy form contains only text', async () => {
     const { manners, send } = await lab()
     await send(plainOrNot(sampleMessage(), true))
     expect(Object.keys(JSON.parse(JSON.stringify(manners.messages[0]))).sort()).toEqual(
@@ -161,7 +164,7 @@ describe('a message', () => {
     )
   })
 
-  it('never breaks a limit of the server, and loses no alert, in both forms', async () => {
+  it("both ntfy forms respect the server's limits and lose no alert", async () => {
     const { manners, send } = await lab({ titleLimit: 250 })
     await fc.assert(
       fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
@@ -175,7 +178,7 @@ describe('a message', () => {
     )
   })
 
-  it('full of quotes leaves room in the JSON for the rest', async () => {
+  it('a message full of quotes still fits the JSON size limit', async () => {
     const { manners, send } = await lab({ titleLimit: 250 })
     const quoting = (times: number) => (n: number) =>
       sampleAlert({ description: '"\\'.repeat(times), runbookUrl: `https://example.org/${n}${'?'.repeat(370)}` })
@@ -185,7 +188,7 @@ describe('a message', () => {
     expect(manners.messages.map(({ actions }) => actions?.length)).toEqual([1, 3])
   })
 
-  it('of a server with a smaller limit passes in its plain form', async () => {
+  it('the plain form fits an ntfy server with a lower size limit', async () => {
     const { manners, send } = await lab({ messageLimit: 1024 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(9000) })] })
     expect(await send({ message, plain: false })).toMatchObject({ ok: false, advice: 'plain' })
@@ -194,15 +197,15 @@ describe('a message', () => {
   })
 })
 
-describe('several messages', () => {
-  it('make a noise once', async () => {
+describe('a message of several posts', () => {
+  it('only the first ntfy post is audible', async () => {
     const { manners, send } = await lab()
     await send(plainOrNot(many))
     expect(manners.messages.length).toBeGreaterThan(2)
     expect(manners.messages.map(({ priority }) => priority)).toEqual([4, ...manners.messages.slice(1).map(() => 2)])
   })
 
-  it('go on after a rate limit, each alert once', async () => {
+  it('ntfy delivery resumes after a rate limit and sends each alert once', async () => {
     let nowMs = 0
     const { manners, send } = await lab({ burst: 2, refillMs: 5000, now: () => nowMs })
     let outcome = await send(plainOrNot(many))
@@ -219,7 +222,7 @@ describe('several messages', () => {
     expect(sent).toEqual(many.alerts.map(({ summary }) => summary))
   })
 
-  it('are shown once where an answer was lost on the way', async () => {
+  it('a post that is resent after a lost response is shown once', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
     server.modeCalls = 1
@@ -230,8 +233,8 @@ describe('several messages', () => {
   })
 })
 
-describe('a server that does not', () => {
-  it.each(FAULTS)('$mode', async ({ mode, code, advice, mayHaveArrived }) => {
+describe('server failures', () => {
+  it.each(FAULTS)('the ntfy fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
     const outcome = refusalOf(await send(plainOrNot()))
@@ -241,14 +244,14 @@ describe('a server that does not', () => {
     expect(manners.messages).toHaveLength(mode === 'lost' ? 1 : 0)
   })
 
-  it('is slow', async () => {
+  it('a slow ntfy response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
     server.slowMs = 50
     expect(await send(plainOrNot())).toMatchObject({ ok: true })
   })
 
-  it('is given up on', async () => {
+  it('an ntfy request ends when it is aborted', async () => {
     const { server, notifier } = await lab({}, { timeout: 60_000 })
     server.mode = 'hang'
     const abort = new AbortController()
@@ -256,7 +259,7 @@ describe('a server that does not', () => {
     expect(await notifier.send(plainOrNot(), abort.signal)).toMatchObject({ code: 'aborted', advice: 'later' })
   })
 
-  it('has another certificate than the pinned one', async () => {
+  it('an ntfy server whose certificate does not match the pin is rejected', async () => {
     const { cert, key } = selfSigned('ntfy')
     const reply = '{"id":"m00000000000","time":1}'
     const tls = await listening(createServer({ cert, key }, (_, outgoing) => outgoing.end(reply)))
@@ -267,7 +270,7 @@ describe('a server that does not', () => {
     expect(await unknown(plainOrNot())).toMatchObject({ code: 'tls', advice: 'later', mayHaveArrived: false })
   })
 
-  it('refuses the topic, and says no more of it than that', async () => {
+  it('a rejected topic is reported without revealing it', async () => {
     const { send } = await lab({}, { topic: 'no such topic!' })
     expect(await send(plainOrNot(sampleMessage(), true))).toMatchObject({ code: 'rejected', advice: 'never' })
   })
@@ -281,12 +284,12 @@ describe('credentials', () => {
   it.each([
     ['a token', bearer, { token: new Disclosed(token) }],
     ['a password', basic, { username: 'phil', password: new Disclosed('my:pass') }],
-  ])('open with %s', async (_, authorization, own) => {
+  ])('ntfy accepts a login with %s', async (_, authorization, own) => {
     const { send } = await lab({ authorization }, own)
     expect(await send(plainOrNot())).toMatchObject({ ok: true })
   })
 
-  it('are wrong, or missing, and nowhere in what is said', async () => {
+  it('wrong or missing ntfy credentials are reported without being revealed', async () => {
     const wrong = await lab({ authorization: 'Bearer other' }, { token: new Disclosed(token) })
     const missing = await lab({ authorization: bearer })
     for (const { send } of [wrong, missing]) {
@@ -296,7 +299,7 @@ describe('credentials', () => {
     }
   })
 
-  it('cannot be read now', async () => {
+  it('unreadable ntfy credentials are a retryable failure', async () => {
     const { send, notifier, server } = await lab({}, { token: new Secret({ env: 'NO_SUCH_NTFY_TOKEN' }) })
     expect(await send(plainOrNot())).toMatchObject({ code: 'secret-missing', advice: 'later', mayHaveArrived: false })
     expect(await notifier.readBack('m00000000000 1', never)).toMatchObject({ ok: false })
@@ -305,7 +308,7 @@ describe('credentials', () => {
 })
 
 describe('reading back', () => {
-  it('finds what is there, and nothing else', async () => {
+  it('ntfy readBack finds only messages that exist', async () => {
     const { manners, send, notifier } = await lab()
     const outcome = await send(plainOrNot())
     const ref = outcome.ok ? (outcome.ref ?? '') : ''
@@ -316,7 +319,7 @@ describe('reading back', () => {
     expect(await notifier.readBack('what?', never)).toMatchObject({ ok: false })
   })
 
-  it('says why it cannot', async () => {
+  it('ntfy readBack explains its failures', async () => {
     const { server, send, notifier } = await lab({ readable: false })
     const outcome = await send(plainOrNot())
     const ref = outcome.ok ? (outcome.ref ?? '') : ''

@@ -12,13 +12,13 @@ import type { TextLimits, TextPart } from '../text-parts.ts'
 import { cut, oneLine } from '../wording.ts'
 import type { NtfySettings } from './driver.ts'
 
-/** What a visitor has to wait for its next request, once it has used up its burst. */
+/** How long a visitor must wait for the next request after using up its burst. */
 const REFILL_MS = 5_000
-/** The error code of a day's quota; a new day begins at midnight UTC. */
+/** The error code for an exhausted daily quota, which resets at midnight UTC. */
 const QUOTA_CODE = 42_908
 const QUOTA_WAIT_MS = 15 * 60_000
 
-/** What ntfy.sh lets through beside the messages themselves (`rate` in the driver). */
+/** The rate at which notifications may be cleared. It uses the part of ntfy.sh's limit that messages leave free. */
 const CLEARS = { burst: 8, refillMs: 60_000 }
 
 type Access = {
@@ -28,9 +28,9 @@ type Access = {
 }
 
 /**
- * A topic of an ntfy server. Source: docs.ntfy.sh, publishing as JSON and subscribing by API; server/errors.go. From 2.16
- * on a notification that is out of date can be taken off the phones (`/TOPIC/SEQUENCE/clear` in server/server.go). It is
- * not changed in its place: Android makes no sound for that, and people wait for the end of an alert.
+ * Publishes to an ntfy topic. See docs.ntfy.sh (publishing as JSON, subscribing by API) and server/errors.go. Since
+ * ntfy 2.16, an outdated notification can be cleared from phones (`/TOPIC/SEQUENCE/clear` in server/server.go).
+ * Notifications are not edited in place, because Android makes no sound for an edit and people wait for the resolution.
  */
 export class NtfyNotifier implements Notifier {
   readonly name: string
@@ -61,13 +61,14 @@ export class NtfyNotifier implements Notifier {
         return answer.ok ? postedBy(answer, access, plain) : unanswered(answer)
       })
       if (outcome.ok && edit !== undefined) await this.#clear(edit, access, signal)
-      // What cannot be taken back need not be remembered: then `ref` is only good for looking whether it is there.
+      // An alert's `ref` is stored only if the notification can be cleared later. Other messages need it for reading
+      // back.
       const isRemembered = !outcome.ok || message.kind !== 'alerts' || outcome.ref?.split(' ').length === 3
       return isRemembered ? outcome : { ok: true }
     })
   }
 
-  /** It is only for order: what is left on a phone does no harm, and no message may have to wait for it. */
+  /** Clears an outdated notification on a best-effort basis. A stale one is harmless and must not delay a message. */
   async #clear(ref: string, access: Access, signal: AbortSignal): Promise<void> {
     const [, , sequence] = ref.split(' ')
     const nowMs = performance.now()
@@ -89,14 +90,17 @@ export class NtfyNotifier implements Notifier {
     })
   }
 
-  /** Needs the right to read the topic. A server that keeps no messages never finds one. */
+  /**
+   * Checks whether the message arrived. It needs read access to the topic, and finds nothing on a server without a
+   * cache.
+   */
   async readBack(ref: string, signal: AbortSignal): Promise<ReadBack> {
     const [, id, time] = /^([A-Za-z0-9]+) (\d+)(?: [A-Za-z0-9]+)?$/.exec(ref) ?? []
     if (id === undefined || time === undefined) return { ok: false, sentence: 'the message has no usable id' }
     try {
       const access = this.#access()
       const { topic, secrets } = access
-      // A message's own id as `since` would give those after it.
+      // `since` is a time, because a message ID would return only the later messages.
       const answer = await this.#call(`/${topic}/json?poll=1&since=${time}&id=${id}`, access, signal)
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
       if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, secrets)).sentence }
@@ -133,7 +137,7 @@ function postedBy(answer: HttpAnswer, { secrets }: Access, plain: boolean): Post
   const { id, time, code, sequence_id: sequence } = parseJsonObject(answer.text) ?? {}
   if (answer.status === 200) {
     if (typeof id === 'string' && /^[A-Za-z0-9]{1,64}$/.test(id)) {
-      // A server that knows sequences says that of this one.
+      // A server that supports sequences returns the sequence ID of the message.
       const known = typeof sequence === 'string' && /^[A-Za-z0-9]{1,64}$/.test(sequence) ? ` ${sequence}` : ''
       return { ok: true, id: `${id} ${Number(time) || 0}${known}` }
     }
@@ -154,9 +158,9 @@ function wordsOf({ text }: HttpAnswer, secrets: readonly string[]): string {
 const ACTIONS_MAX = 3
 
 /**
- * From ntfy's documentation: a message of more than 4096 bytes becomes an attachment, and the JSON around it may have
- * twice that. Counted in JSON, so that a message full of quotes leaves room for the rest. A title has no documented
- * limit; some servers have one.
+ * According to ntfy's documentation, a message over 4096 bytes becomes an attachment, and the JSON body may be twice
+ * that size. Text is measured JSON-encoded, so that a message full of quotes leaves room for the other fields. Titles
+ * have no documented limit, but some servers enforce one.
  */
 const LIMITS: TextLimits = {
   maxTitle: 250,
@@ -164,10 +168,13 @@ const LIMITS: TextLimits = {
   size: (text) => Buffer.byteLength(JSON.stringify(text)) - 2,
 }
 
-/** Where the server takes less than usual (`message-size-limit`), or refused the form. */
+/** The fallback limits for a server that has a lower `message-size-limit` or rejected the rich form. */
 const PLAIN_LIMITS: TextLimits = { ...LIMITS, maxText: 1000 }
 
-/** The JSON that is posted to the server's root. Text stays text there: Markdown is only what says that it is. */
+/**
+ * Builds the JSON body that is posted to the server's root. ntfy renders Markdown only on request, so text is not
+ * escaped.
+ */
 function publication(
   message: Message,
   part: TextPart,
@@ -187,7 +194,7 @@ function publication(
   }
 }
 
-/** 1 to 5. Only the first of several parts makes a noise. */
+/** Returns a priority from 1 to 5. Only the first part of a message is audible. */
 function priorityOf({ kind, status, severity }: Message, { first }: TextPart): number {
   if (first > 0 || kind === 'drill') return 2
   const loud = { info: 2, warning: 3, critical: 4, emergency: 5 }[severity]
@@ -195,14 +202,16 @@ function priorityOf({ kind, status, severity }: Message, { first }: TextPart): n
 }
 
 /**
- * A message that is sent again because its answer was lost replaces the first on the phone (from ntfy 2.16 on; older
- * ones ignore it). At most 64 letters and digits.
+ * Returns a sequence ID of at most 64 letters and digits. With it, a message that is resent after a lost response
+ * replaces the first copy on the phone. Servers older than ntfy 2.16 ignore it.
  */
 function sequenceOf({ key }: Message, { first }: TextPart): string {
   return createHash('sha256').update(`${key} ${first}`).digest('hex').slice(0, 32)
 }
 
-/** ntfy decodes encoded words of mail headers in a title, wherever it comes from. Done before its length is counted. */
+/**
+ * Breaks up MIME encoded words, which ntfy would decode in any title. This must happen before the title is measured.
+ */
 function withTitleAsIs(message: Message): Message {
   return { ...message, title: message.title.replaceAll('=?', '= ?') }
 }

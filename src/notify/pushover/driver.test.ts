@@ -7,7 +7,7 @@ const { schema } = pushoverDriver
 const keys = { token: { env: 'T' }, user: { env: 'U' } }
 
 describe('settings', () => {
-  it('are two keys', () => {
+  it('a Pushover channel needs only a token and a user key', () => {
     const settings: PushoverSettings = schema.parse(keys)
     expect(settings).toMatchObject({
       untilAcknowledged: 'emergency',
@@ -25,11 +25,11 @@ describe('settings', () => {
     [{ ...keys, repeatFor: '3h1s' }, 'repeatFor'],
     [{ ...keys, device: 'my phone' }, 'device'],
     [{ ...keys, untilAcknowledged: 'warning' }, 'untilAcknowledged'],
-  ])('%j are refused', (settings, path) => {
+  ])('the Pushover settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  it('are all described', () => {
+  it('every Pushover setting has a description', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input' })
     expect(Object.entries(properties).filter(([, value]) => !Object.hasOwn(Object(value), 'description'))).toEqual([])
   })
@@ -41,7 +41,7 @@ describe('a short URL', () => {
     ['pushover://shoutrrr:azGDORePK8@uQiRzpo4DX/?devices=phone,tablet', 'phone,tablet'],
     ['pushover://:azGDORePK8@uQiRzpo4DX/', undefined],
     ['pushover://Token:azGDORePK8@uQiRzpo4DX/?Devices=phone&priority=1&title=x', 'phone'],
-  ])('%s', (text, device) => {
+  ])('the Pushover short URL %s is parsed', (text, device) => {
     const found = pushoverDriver.fromUrl(new URL(text))
     if (!found.ok) throw new Error(found.sentence)
     const { token, user, ...rest } = found.settings
@@ -58,7 +58,7 @@ describe('a short URL', () => {
     'pushover://shoutrrr:s3cret@user/path',
     'pushover://shoutrrr:s3cret@user?encryptionkey=s3cret',
     'pushover://shoutrrr:s3cret@user?devices=a%20b',
-  ])('%s is refused without repeating it', (text) => {
+  ])('the short URL %s is rejected without being quoted', (text) => {
     const found = URL.canParse(text) ? pushoverDriver.fromUrl(new URL(text)) : undefined
     expect(found?.ok ?? false).toBe(false)
     expect(JSON.stringify(found) ?? '').not.toContain('s3cret')

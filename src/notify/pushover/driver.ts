@@ -38,11 +38,11 @@ export type PushoverSettings = SettingsOf<typeof schema>
 const FORM = 'pushover://shoutrrr:TOKEN@USER, with ?devices=ONE,OTHER for some of the devices only'
 const KEY = /^[A-Za-z0-9]{1,64}$/
 
-/** Pushover, with messages of the highest urgency that are repeated until somebody acknowledges them. */
+/** The channel driver for Pushover, which repeats the most urgent messages until they are acknowledged. */
 export const pushoverDriver = {
   type: 'pushover',
   schema,
-  // Pushover limits a month's messages and asks for no more than two calls at a time.
+  // Pushover has a monthly message quota and allows at most two concurrent requests.
   rate: { burst: 20, refillMs: 2000 },
   schemes: ['pushover'],
   fromUrl,

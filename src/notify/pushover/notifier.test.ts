@@ -43,12 +43,12 @@ const many = sampleMessage({
   ),
 })
 
-describe('what is repeated until somebody acknowledges it', () => {
+describe('repeating messages', () => {
   const emergency = sampleMessage({ severity: 'emergency', alerts: [sampleAlert({ severity: 'emergency' })] })
   const over = sampleMessage({ key: 'n43-mail', severity: 'emergency', status: 'resolved' })
   const refOf = (outcome: SendOutcome) => (outcome.ok ? outcome.ref : undefined) ?? ''
 
-  it('ends with the news that it is over', async () => {
+  it('a repeating message is cancelled when its resolution is sent', async () => {
     const { manners, send } = await lab()
     const edit = refOf(await send(rich(emergency)))
     expect(manners.repeated.size).toBe(1)
@@ -57,7 +57,7 @@ describe('what is repeated until somebody acknowledges it', () => {
     expect(manners.messages.map(({ priority }) => priority)).toEqual(['2', '0'])
   })
 
-  it('ends without a word where it only changed, also what was sent twice since its answer was lost', async () => {
+  it('an update silently cancels a repeating message, including a duplicate from a lost response', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
     server.modeCalls = 1
@@ -69,7 +69,7 @@ describe('what is repeated until somebody acknowledges it', () => {
     expect(await send({ ...rich(emergency), edit, update: true })).toEqual({ ok: true })
   })
 
-  it('is ended later where that fails, and the news waits for it', async () => {
+  it('a failed cancellation is retried before the resolution is sent', async () => {
     const { manners, server, send } = await lab()
     const edit = refOf(await send(rich(emergency)))
     server.mode = 'error'
@@ -79,21 +79,21 @@ describe('what is repeated until somebody acknowledges it', () => {
     expect(manners.messages).toHaveLength(2)
   })
 
-  it('is all that is remembered', async () => {
+  it('a message that does not repeat has no reference', async () => {
     const { send } = await lab()
     expect(await send(rich())).toEqual({ ok: true })
   })
 })
 
 describe('a message', () => {
-  it('opens the card of its alert when it is tapped', async () => {
+  it('tapping a Pushover message opens the card of its alert', async () => {
     const { manners, send } = await lab()
     const pageUrl = 'https://dog.example.org/#/alerts/7'
     await send(rich(sampleMessage({ alerts: [sampleAlert({ pageUrl, link: 'https://pve3.example.org/' })] })))
     expect(manners.messages).toMatchObject([{ url: pageUrl }])
   })
 
-  it('arrives with everything that Pushover shows', async () => {
+  it('a Pushover message arrives with all its fields', async () => {
     const { manners, send } = await lab({}, { device: 'phone,tablet', sound: 'siren' })
     expect(await send(rich())).toMatchObject({ ok: true })
     expect(manners.messages).toEqual([
@@ -121,11 +121,14 @@ describe('a message', () => {
     ['info', 'resolved', 'alerts', '-1'],
     ['emergency', 'firing', 'drill', '-1'],
     ['emergency', 'firing', 'test', '1'],
-  ] as const)('%s, %s, %s has priority %s', async (severity, status, kind, priority) => {
-    const { manners, send } = await lab()
-    await send(rich(sampleMessage({ severity, status, kind })))
-    expect(manners.messages[0]?.priority).toBe(priority)
-  })
+  ] as const)(
+    'a Pushover message with severity %s, status %s and kind %s has priority %s',
+    async (severity, status, kind, priority) => {
+      const { manners, send } = await lab()
+      await send(rich(sampleMessage({ severity, status, kind })))
+      expect(manners.messages[0]?.priority).toBe(priority)
+    },
+  )
 
   it.each([
     ['never', 'emergency', '1'],
@@ -133,19 +136,22 @@ describe('a message', () => {
     ['critical', 'critical', '2'],
     ['critical', 'emergency', '2'],
     ['critical', 'warning', '0'],
-  ] as const)('until acknowledged %s: %s has priority %s', async (untilAcknowledged, severity, priority) => {
-    const { manners, send } = await lab({}, { untilAcknowledged })
-    await send(rich(sampleMessage({ severity })))
-    expect(manners.messages[0]?.priority).toBe(priority)
-  })
+  ] as const)(
+    'with untilAcknowledged %s, severity %s has priority %s',
+    async (untilAcknowledged, severity, priority) => {
+      const { manners, send } = await lab({}, { untilAcknowledged })
+      await send(rich(sampleMessage({ severity })))
+      expect(manners.messages[0]?.priority).toBe(priority)
+    },
+  )
 
-  it('that has to be acknowledged is repeated as configured', async () => {
+  it('a message that requires acknowledgement repeats as configured', async () => {
     const { manners, send } = await lab({}, { repeatEvery: 30_000, repeatFor: 10_800_000 })
     await send(rich(sampleMessage({ severity: 'emergency' })))
     expect(manners.messages[0]).toMatchObject({ priority: '2', retry: '30', expire: '10800' })
   })
 
-  it('shows markup as text and opens nothing but web pages', async () => {
+  it('a Pushover message shows markup literally and links only to web pages', async () => {
     const { manners, send } = await lab()
     const evil = '<b>x</b> &amp; a=b&priority=2\r\n'
     const alerts = [sampleAlert({ description: evil, link: 'javascript:alert(1)', runbookUrl: 'tel:110' })]
@@ -154,7 +160,7 @@ describe('a message', () => {
     expect(Object.keys(manners.messages[0] ?? {})).toEqual(['token', 'user', 'title', 'message', 'priority'])
   })
 
-  it('passes in its plain form where a setting is refused', async () => {
+  it('the plain form is delivered if Pushover rejects a setting', async () => {
     const { manners, send } = await lab({}, { sound: 'trumpet' })
     expect(await send(rich())).toMatchObject({
       code: 'rejected',
@@ -165,7 +171,7 @@ describe('a message', () => {
     expect(manners.messages[0]).not.toHaveProperty('sound')
   })
 
-  it('never breaks a limit, and loses no alert, in both forms', async () => {
+  it('both Pushover forms respect the limits and lose no alert', async () => {
     const { manners, send } = await lab({ monthlyLimit: Number.MAX_SAFE_INTEGER })
     await fc.assert(
       fc.asyncProperty(hostileMessage, fc.boolean(), async (message, plain) => {
@@ -183,8 +189,8 @@ describe('a message', () => {
   })
 })
 
-describe('several messages', () => {
-  it('have to be acknowledged once, and go on where a fault ended them', async () => {
+describe('a message of several posts', () => {
+  it('only the first Pushover post requires acknowledgement, and delivery resumes after a fault', async () => {
     const { manners, server, send } = await lab()
     const stop = server.watch(() => {
       server.mode = 'error'
@@ -203,8 +209,8 @@ describe('several messages', () => {
   })
 })
 
-describe('a service that does not', () => {
-  it.each(FAULTS)('$mode', async ({ mode, code, advice, mayHaveArrived }) => {
+describe('service failures', () => {
+  it.each(FAULTS)('the Pushover fault $mode is classified', async ({ mode, code, advice, mayHaveArrived }) => {
     const { server, manners, send } = await lab({}, { timeout: mode === 'hang' ? 200 : 20_000 })
     server.mode = mode
     const outcome = refusalOf(await send(rich()))
@@ -213,7 +219,7 @@ describe('a service that does not', () => {
     expect(manners.messages).toHaveLength(mode === 'lost' ? 1 : 0)
   })
 
-  it('is slow', async () => {
+  it('a slow Pushover response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
     server.slowMs = 50
@@ -223,7 +229,7 @@ describe('a service that does not', () => {
   it.each([
     ['far away', 4_000_000_000, 3_600_000],
     ['over', 1, 5000],
-  ])('has no more messages this month, whose end is %s', async (_, resetSeconds, waitMs) => {
+  ])('an exhausted monthly quota is retried (reset time: %s)', async (_, resetSeconds, waitMs) => {
     const { send } = await lab({ monthlyLimit: 0, resetSeconds })
     expect(await send(rich())).toEqual({
       ok: false,
@@ -238,14 +244,14 @@ describe('a service that does not', () => {
   it.each([
     ['token', { token: new Disclosed('s3cretWrong') }],
     ['user', { user: new Disclosed('s3cretWrong') }],
-  ])('does not know the %s', async (_, own) => {
+  ])('an unknown Pushover %s is a permanent credentials failure', async (_, own) => {
     const { send } = await lab({}, own)
     const outcome = refusalOf(await send(rich()))
     expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never', mayHaveArrived: false })
     expect(JSON.stringify(outcome)).not.toContain('s3cret')
   })
 
-  it('cannot be asked while a key cannot be read', async () => {
+  it('nothing is sent to Pushover while a key is unreadable', async () => {
     const { send, server } = await lab({}, { user: new Secret({ env: 'NO_SUCH_PUSHOVER_USER' }) })
     expect(await send(rich())).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(server.requests).toEqual([])

@@ -9,17 +9,17 @@ import { sendText } from '../send-text.ts'
 import type { TextLimits, TextPart } from '../text-parts.ts'
 import type { PushoverSettings } from './driver.ts'
 
-/** After a failure of theirs, as the documentation asks. */
+/** The delay after a server error, as Pushover's documentation requires. */
 const PAUSE_MS = 5_000
-/** A month's messages are used up until its end, or until somebody buys more: looked at again now and then. */
+/** How often to retry while the monthly quota is exhausted. The user may buy more messages before the month ends. */
 const QUOTA_WAIT_MS = 3_600_000
 
-/** Thirty letters and digits, unlike the id of a request. */
+/** A receipt has 30 letters and digits, which distinguishes it from a request ID. */
 const RECEIPT = /^[A-Za-z0-9]{30}$/
 
 /**
- * A user or group of Pushover. What it repeats until somebody acknowledges it there is ended by us once it is over or was
- * acknowledged here. Source: pushover.net/api and pushover.net/api/receipts.
+ * Sends messages to a Pushover user or group. It cancels the repetition of an emergency message once the alert is
+ * resolved or acknowledged in the watchdog. See pushover.net/api and pushover.net/api/receipts.
  */
 export class PushoverNotifier implements Notifier {
   readonly name: string
@@ -32,7 +32,7 @@ export class PushoverNotifier implements Notifier {
     this.#settings = settings
   }
 
-  /** `ref` is only of what is repeated: its tag, and its receipt. */
+  /** Sends the message. Only a repeating message gets a `ref`, which consists of its tag and its receipts. */
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     return withSecrets(async () => {
       const { timeout } = this.#settings
@@ -61,7 +61,10 @@ export class PushoverNotifier implements Notifier {
     return Promise.resolve()
   }
 
-  /** Answers why the repeats may go on. What is not known there, or has expired, does not. */
+  /**
+   * Cancels the repetition of a message and returns the failure, if any. An unknown or expired receipt is not a
+   * failure.
+   */
   async #end([tag = '', ...receipts]: readonly string[], token: string, signal: AbortSignal) {
     for (const path of [...receipts.map((receipt) => `${receipt}/cancel`), `cancel_by_tag/${tag}`]) {
       const answer = await this.#call(`receipts/${path}.json`, { token }, signal)
@@ -94,7 +97,7 @@ function postedBy(answer: HttpAnswer, secrets: readonly string[], plain: boolean
     })
   }
   const refusal = refusedBy(answer, words)
-  // Where the month is used up it once named the token as invalid, too.
+  // The quota is checked first, because Pushover has also reported the token as invalid when the quota was exhausted.
   const usedUp = answer.status === 429 || (answer.status === 400 && /exceeded .*limit/i.test(words))
   if (usedUp) return refused('rate-limited', 'later', sentence, { retryAfterMs: waitOf(answer) })
   if (answer.status >= 500) return { ...refusal, retryAfterMs: Math.max(PAUSE_MS, refusal.retryAfterMs ?? 0) }
@@ -109,12 +112,12 @@ function waitOf({ headers, retryAfterMs }: HttpAnswer): number {
   return Math.min(Math.max(PAUSE_MS, resetMs - Date.now()), QUOTA_WAIT_MS)
 }
 
-/** Documented in characters; counted in UTF-16 units, which are never fewer. */
+/** Pushover documents its limits in characters. Counting UTF-16 code units never gives a smaller number. */
 const LIMITS: TextLimits = { maxTitle: 250, maxText: 1024, size: (text) => text.length }
 
 /**
- * What is posted as a form, without token and user. The plain form has nothing that Pushover could refuse but the text:
- * an unknown device or sound must not keep an alert back. HTML shows as text, since `html` is not set.
+ * Builds the form fields, except for the token and user. The plain form omits optional fields, so that an unknown
+ * device or sound cannot block an alert. `html` is not set, so HTML is shown as text.
  */
 function formOf(
   message: Message,
@@ -141,12 +144,12 @@ function formOf(
   }
 }
 
-/** By which the repeats of a message can be ended, also those of a try whose answer was lost. */
+/** Returns the tag for cancelling a message's repetition, which also covers attempts whose response was lost. */
 function tagOf({ key }: Pick<Message, 'key'>): string {
   return createHash('sha256').update(key).digest('hex').slice(0, 32)
 }
 
-/** -2 to 2. Of several parts only the first makes a noise, or has to be acknowledged. */
+/** Returns a priority from -2 to 2. Only the first part of a message is audible or has to be acknowledged. */
 function priorityOf({ kind, status, severity }: Message, { first }: TextPart, settings: PushoverSettings): number {
   if (first > 0 || kind === 'drill') return -1
   if (status === 'resolved') return severity === 'info' ? -1 : 0

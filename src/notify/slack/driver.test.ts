@@ -5,7 +5,7 @@ const webhook = { file: '/etc/slack' }
 const EXPECTED = 'https://hooks.slack.com/services/T00000000/B00000000/hunter2'
 
 describe('the settings', () => {
-  it('need nothing but the webhook, and describe every key', () => {
+  it('a Slack channel needs only the webhook, and every setting has a description', () => {
     expect(schema.parse({ webhook })).toMatchObject({ mention: [], timeout: 10_000 })
     for (const part of Object.values(schema.shape)) expect(part.description).toBeTruthy()
   })
@@ -16,14 +16,14 @@ describe('the settings', () => {
     [{ webhook, mention: ['@channel'] }, 'mention.0'],
     [{ webhook, mention: ['user:<!channel>'] }, 'mention.0'],
     [{ webhook, channel: '#ops' }, ''],
-  ])('%j is refused', (settings, path) => {
+  ])('the Slack settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 })
 
 describe('a short URL', () => {
   it.each(['slack://hook:T00000000-B00000000-hunter2@webhook', 'slack://T00000000/B00000000/hunter2'])(
-    '%s is a webhook',
+    'the Slack short URL %s gives the webhook',
     (text) => {
       const found = slackDriver.fromUrl?.(new URL(text))
       if (!found?.ok) throw new Error(found?.sentence)
@@ -32,7 +32,7 @@ describe('a short URL', () => {
     },
   )
 
-  it('may name a thread, and what belongs to the webhook', () => {
+  it('a Slack short URL may name a thread and contain ignored display options', () => {
     const found = slackDriver.fromUrl?.(new URL('slack://bot@T0/B0/hunter2?thread_ts=1503435956.000247&icon=x&Color=y'))
     expect(found).toMatchObject({ ok: true, settings: { thread: '1503435956.000247' } })
   })
@@ -46,7 +46,7 @@ describe('a short URL', () => {
     'slack://T0/B0',
     'slack://T0/B0/hunter2%2f..',
     'slack://T0/B0/hunter2?channel=hunter2',
-  ])('%s is refused without being repeated', (text) => {
+  ])('the short URL %s is rejected without being quoted', (text) => {
     const found = slackDriver.fromUrl?.(new URL(text))
     expect(found?.ok).toBe(false)
     expect(JSON.stringify(found)).not.toContain('hunter2')

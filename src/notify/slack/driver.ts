@@ -8,7 +8,7 @@ import { optionsOf } from '../short-url.ts'
 const THREAD_EXPECTED = 'the time stamp of a message is expected, digits in quotes such as "1503435956.000247"'
 const MENTION_EXPECTED = 'channel, here, user:ID or group:ID is expected, with the id of a member or a user group'
 
-/** The keys of a `slack` channel. */
+/** The configuration of a `slack` channel. */
 export const schema = z.strictObject({
   webhook: secret('token').describe(
     'URL of the incoming webhook, such as Slack shows it for an app. A secret as a whole: whoever has it can post.',
@@ -32,11 +32,11 @@ export const schema = z.strictObject({
 
 export type SlackSettings = SettingsOf<typeof schema>
 
-/** A channel of Slack, through an incoming webhook. */
+/** The channel driver for Slack incoming webhooks. */
 export const slackDriver = {
   type: 'slack',
   schema,
-  // One a second, and short bursts: https://docs.slack.dev/apis/web-api/rate-limits
+  // Slack allows one message per second, with short bursts (https://docs.slack.dev/apis/web-api/rate-limits).
   rate: { burst: 3, refillMs: 1000 },
   schemes: ['slack'],
   fromUrl,
@@ -46,10 +46,12 @@ export const slackDriver = {
   },
 } satisfies ChannelDriver<SlackSettings>
 
-/** Name and picture belong to the webhook: it has those of its app. */
+/** The name and icon are ignored because a webhook always uses those of its app. */
 const IGNORED = ['botname', 'username', 'icon', 'icon_emoji', 'icon_url', 'color', 'title']
 
-/** `slack://hook:T-B-X@webhook`, as shoutrrr writes it, or `slack://NAME@T/B/X`: the three parts of a webhook's URL. */
+/**
+ * Parses shoutrrr's `slack://hook:T-B-X@webhook` or `slack://NAME@T/B/X`. T, B and X are the parts of the webhook URL.
+ */
 export function fromUrl(url: URL): FromUrl<SlackSettings> {
   const { username, password, hostname, pathname } = url
   const isHook = username === 'hook' && hostname === 'webhook'

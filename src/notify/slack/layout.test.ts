@@ -10,7 +10,7 @@ import { partsFrom } from './layout.ts'
 const MENTION = Array.from({ length: 10 }, (_, nth) => `group:S12345678901234567${nth}`)
 
 describe('the posts of a message', () => {
-  it('keep every limit, and are the same wherever they begin', () => {
+  it('Slack posts respect every limit and are the same when resumed', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
         const parts = [...partsFrom(0, { message, plain, mention: MENTION })]
@@ -27,7 +27,7 @@ describe('the posts of a message', () => {
     )
   })
 
-  it('are few, also where alerts are many and long', () => {
+  it('many long alerts take only a few Slack posts', () => {
     const runbookUrl = `https://example.org/?${'a&'.repeat(150)}`
     const alert = sampleAlert({ description: '<&>'.repeat(10_000), runbookUrl, link: runbookUrl })
     for (const [count, max] of [
@@ -43,7 +43,7 @@ describe('the posts of a message', () => {
     }
   })
 
-  it('have no more blocks than a message may have, also where alerts are short', () => {
+  it('many short alerts do not exceed the block limit of a Slack post', () => {
     const alerts = Array.from({ length: 100 }, () => sampleAlert({ description: '', timeline: [] }))
     const message = sampleMessage({ alerts, late: 'late' })
     for (const { body } of partsFrom(0, { message, plain: false, mention: MENTION })) {
@@ -52,7 +52,7 @@ describe('the posts of a message', () => {
     }
   })
 
-  it.each(MARKUP)('show %j as text', (text) => {
+  it.each(MARKUP)('Slack posts show %j literally', (text) => {
     const message = sampleMessage({
       title: text,
       late: text,
@@ -63,7 +63,7 @@ describe('the posts of a message', () => {
         expect(body.mrkdwn).toBe(false)
         const said = [body.text]
         for (const block of body.blocks ?? []) {
-          // The only markup is ours: the row of links.
+          // The only markup is the watchdog's own row of links.
           if (block.type === 'header' || block.type === 'section') {
             expect(block.text.type).toBe('plain_text')
             said.push(block.text.text)

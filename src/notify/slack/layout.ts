@@ -4,25 +4,28 @@ import { linesWithoutLinks, links } from '../links.ts'
 import { type Part, packed, share, written } from '../parts.ts'
 import { alertLines, isAllInTitle, mark, oneLine, titleLine } from '../wording.ts'
 
-/** Of 50 blocks that a message may have: three for each alert, and the head. */
+/** A message may have 50 blocks. Each alert takes up to three, and the heading takes the rest. */
 const MAX_ALERTS = 15
-/** The documentation names no limit over all blocks. There is one a little above 13,000: `msg_blocks_too_long`. */
+/** Slack has an undocumented limit of just over 13,000 characters for all blocks (`msg_blocks_too_long`). */
 const MAX_IN_BLOCKS = 9000
-/** Longer text is not shown well: https://docs.slack.dev/changelog/2018-truncating-really-long-messages */
+/** Slack displays longer text poorly (https://docs.slack.dev/changelog/2018-truncating-really-long-messages). */
 const MAX_PLAIN = 4000
-/** Of 3000 in a section; so three go into one post. */
+/** A section may have 3000 characters. This slightly lower limit lets three alerts fit in one post. */
 const MAX_OF_AN_ALERT = 2900
 const MAX_TITLE = 400
 const MAX_LATE = 400
 
-/** `text` is what notifications show, and all that there is without `blocks`; `mrkdwn: false`: its markup is text. */
+/**
+ * The body of a post. `text` appears in notifications and is the whole message if there are no `blocks`. `mrkdwn:
+ * false` disables markup in it.
+ */
 export type Post = { readonly text: string; readonly mrkdwn: false; readonly blocks?: readonly Block[] }
 
 export type Layout = { readonly message: Message; readonly plain: boolean; readonly mention: readonly string[] }
 
 /**
- * The posts that hold the alerts from the one numbered `from` on. A long alert is cut, and the more so the more of them
- * there are; none is left out. The same alerts come in the same posts wherever it begins.
+ * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. Resuming at a later post yields the same grouping.
  */
 export function partsFrom(from: number, layout: Layout): Iterable<Part<Post>> {
   return layout.plain ? plainParts(from, layout) : richParts(from, layout)
@@ -52,7 +55,9 @@ function headOf({ message, mention }: Layout, isFirst: boolean): Block[] {
   ]
 }
 
-/** One alert in at most `max` characters. Links that would leave too little for words stay text. */
+/**
+ * Renders one alert in at most `max` characters. Links are rendered as text if they would take too much of the room.
+ */
 function blocksOf(alert: MessageAlert, message: Message, max: number): Block[] {
   const head = isAllInTitle(message) ? [] : [oneLine(`${mark(alert)} ${alert.summary}`)]
   const found = links(alert)
@@ -90,12 +95,12 @@ function pingOf(mention: string): string {
   return kind === 'user' ? `<@${id}>` : `<!subteam^${id}>`
 }
 
-/** No markup: `*`, `_` and `:fire:` stay what they are. */
+/** A text object without markup, in which `*`, `_` and `:fire:` are shown literally. */
 type PlainText = { readonly type: 'plain_text'; readonly text: string; readonly emoji: false }
-/** `verbatim`: nothing in it becomes a link or a mention by itself. */
+/** A text object with markup. `verbatim` stops Slack from creating links and mentions automatically. */
 type Markup = { readonly type: 'mrkdwn'; readonly text: string; readonly verbatim: true }
 
-/** The few kinds of https://docs.slack.dev/reference/block-kit/blocks that are used. */
+/** The block types that this channel uses (https://docs.slack.dev/reference/block-kit/blocks). */
 type Block =
   | { readonly type: 'header'; readonly text: PlainText }
   | { readonly type: 'section'; readonly text: PlainText | Markup }
@@ -110,25 +115,25 @@ export function header(text: string, ending = ''): Block {
   return { type: 'header', text: { type: 'plain_text', text: `${beginning}${ending}`, emoji: false } }
 }
 
-/** Text from outside, of at most 3000 characters. */
+/** Builds a section from untrusted text. `max` must not exceed 3000 characters. */
 export function section(text: string, max: number): Block {
   return { type: 'section', text: { type: 'plain_text', text: longestBeginning(text, max, asText), emoji: false } }
 }
 
-/** Markup that the watchdog wrote itself. */
+/** Builds a section from trusted markup that the watchdog generated. */
 export function markup(text: string): Block {
   return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } }
 }
 
 function linkRow(links: readonly { readonly word: string; readonly address: string }[]): Block {
   const elements = links.map(({ word, address }) => {
-    // `&` is the only one of the characters to be escaped that is in an address.
+    // `&` is the only special character that an encoded URL can contain.
     return { type: 'mrkdwn', text: `<${address.replaceAll('&', '&amp;')}|${word}>`, verbatim: true } as const
   })
   return { type: 'context', elements }
 }
 
-/** How many characters of text are in it. */
+/** Returns the number of text characters in the blocks. */
 function sizeOf(blocks: readonly Block[]): number {
   return blocks.reduce((sum, block) => {
     if (block.type === 'divider') return sum
@@ -140,7 +145,7 @@ function sizeOf(blocks: readonly Block[]): number {
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' }
 
 /**
- * Text from outside: Slack reads a control sequence, such as a mention or a link, only between `<` and `>`.
- * https://docs.slack.dev/messaging/formatting-message-text#escaping
+ * Escapes untrusted text. Slack recognises mentions, links and other control sequences only between `<` and `>`
+ * (https://docs.slack.dev/messaging/formatting-message-text#escaping).
  */
 const asText: Escape = (character) => ENTITIES[character] ?? character

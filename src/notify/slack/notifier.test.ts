@@ -35,7 +35,7 @@ function refusalIn(outcome: SendOutcome) {
   return outcome
 }
 
-/** Alerts so long that three fill a post. */
+/** These alerts are so long that three fill a post. */
 const long = sampleMessage({
   title: 'much is down',
   alerts: Array.from({ length: 7 }, (_, nth) =>
@@ -44,13 +44,13 @@ const long = sampleMessage({
 })
 
 describe('a message', () => {
-  it('answers the message of its thread', async () => {
+  it('a Slack message is posted in the configured thread', async () => {
     const { manners, send } = await bench({}, { thread: '1503435956.000247' })
     await send()
     expect(manners.messages).toMatchObject([{ thread: '1503435956.000247' }])
   })
 
-  it('has a head, its words and its links', async () => {
+  it('a Slack message has a heading, text and links', async () => {
     const { manners, send } = await bench()
     const outcome = await send({ message: sampleMessage({ late: 'delivered 3 h late' }) })
     expect(outcome).toEqual({ ok: true })
@@ -73,7 +73,7 @@ describe('a message', () => {
     ])
   })
 
-  it('notifies only who is configured, and only when something fires', async () => {
+  it('a Slack message pings only the configured mentions, and only for firing alerts', async () => {
     const { manners, send } = await bench({}, { mention: ['here', 'user:U12345678', 'group:S12345678', 'here'] })
     const evil = sampleMessage({ title: '<!channel> <@U99999999>', late: '<!everyone>' })
     await send({ message: evil })
@@ -84,7 +84,7 @@ describe('a message', () => {
     expect(manners.messages.map(({ pinged }) => pinged)).toEqual([all, [], [], all])
   })
 
-  it('is taken whatever is in it, with every alert once and in order', async () => {
+  it('Slack accepts any message, with every alert once and in order', async () => {
     const { manners, send } = await bench()
     await fc.assert(
       fc.asyncProperty(numberedMessage, fc.boolean(), async (message, plain) => {
@@ -101,15 +101,15 @@ describe('a message', () => {
   })
 })
 
-describe('a service in trouble', () => {
-  it.each(FAULTS)('$mode', async ({ mode, ...refusal }) => {
+describe('service failures', () => {
+  it.each(FAULTS)('the Slack fault $mode is classified', async ({ mode, ...refusal }) => {
     const { server, send, manners } = await bench({}, { timeout: '500ms' })
     server.mode = mode
     expect(refusalIn(await send())).toMatchObject(refusal)
     expect(manners.messages.length).toBe(mode === 'lost' ? 1 : 0)
   })
 
-  it('that is slow is waited for', async () => {
+  it('a slow Slack response is awaited', async () => {
     const { server, send } = await bench()
     server.mode = 'slow'
     server.slowMs = 50
@@ -121,14 +121,14 @@ describe('a service in trouble', () => {
     ['channel_is_archived', 'not-found'],
     ['action_prohibited', 'credentials-refused'],
     ['no_team', 'not-found'],
-  ] as const)('%s is permanent', async (gone, code) => {
+  ] as const)('the Slack error %s is permanent', async (gone, code) => {
     const { send } = await bench({ gone })
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code, advice: 'never' })
     expect(refusal.sentence).toContain(gone)
   })
 
-  it('a webhook that was taken away is permanent', async () => {
+  it('a deleted Slack webhook is a permanent failure', async () => {
     const { server } = await bench()
     const webhook = new Disclosed(`${server.url}/services/T12345678/B12345678/hunter2hunter2old`)
     const outcome = await new SlackNotifier('ops', { webhook, mention: [], timeout: 5000 }).send(
@@ -142,26 +142,26 @@ describe('a service in trouble', () => {
     })
   })
 
-  it('whatever it repeats of the address is not shown', async () => {
+  it('parts of the webhook URL that Slack echoes are redacted', async () => {
     const { manners, send } = await bench()
     manners.reply = ({ path }) => ({ status: 400, body: `bad request to ${path} with ${path.slice(-23)}` })
     expect(refusalIn(await send()).sentence).toBe('it answered 400: bad request to *** with ***')
   })
 
-  it('refuses the form: plain, then never', async () => {
+  it('a rejected Slack message falls back to the plain form and then fails permanently', async () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: 'invalid_blocks' })
     expect(refusalIn(await send())).toMatchObject({ code: 'rejected', advice: 'plain' })
     expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', advice: 'never' })
   })
 
-  it.each(['', 'not a url hunter2', 'ftp://hunter2/x'])('%j is no webhook', async (text) => {
+  it.each(['', 'not a url hunter2', 'ftp://hunter2/x'])('the invalid Slack webhook %j is rejected', async (text) => {
     const notifier = new SlackNotifier('ops', { webhook: new Disclosed(text), mention: [], timeout: 5000 })
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
   })
 
-  it('a secret that is not to be had can be had later', async () => {
+  it('an unreadable Slack secret is a retryable failure', async () => {
     const notifier = new SlackNotifier('ops', schema.parse({ webhook: { env: 'NO_SUCH_WEBHOOK' } }))
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', advice: 'later' })
@@ -169,7 +169,7 @@ describe('a service in trouble', () => {
 })
 
 describe('a message of several posts', () => {
-  it('goes on where the rate limit stopped it, and posts nothing twice', async () => {
+  it('Slack delivery resumes after a rate limit and posts nothing twice', async () => {
     let now = 0
     const { manners, send } = await bench({ bucket: { calls: 1, windowMs: 7000, now: () => now } })
     let progress: string | undefined
@@ -188,7 +188,7 @@ describe('a message of several posts', () => {
     expect(tokensIn(manners.messages.map(({ shown }) => shown))).toEqual(long.alerts.map((_, nth) => tokenOf(nth)))
   })
 
-  it('becomes plain in the middle', async () => {
+  it('a Slack message can switch to the plain form between posts', async () => {
     const { manners, send } = await bench()
     const reply = manners.reply.bind(manners)
     manners.reply = (request) =>
@@ -200,7 +200,7 @@ describe('a message of several posts', () => {
     expect(tokensIn(manners.messages.map(({ shown }) => shown))).toEqual(long.alerts.map((_, nth) => tokenOf(nth)))
   })
 
-  it('that is all sent is not sent again', async () => {
+  it('a fully sent Slack message is not sent again', async () => {
     const { server, send } = await bench()
     const progress = JSON.stringify({ alerts: 7, ids: ['ok', 'ok', 'ok'] })
     expect(await send({ message: long, progress })).toEqual({ ok: true })

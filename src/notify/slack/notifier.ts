@@ -5,7 +5,7 @@ import { isAllSent, type Posted, readProgress, sendParts, stoppedAt } from '../p
 import type { SlackSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
 
-/** A channel of Slack, through an incoming webhook. What is posted cannot be found or changed by it. */
+/** Sends messages through a Slack incoming webhook, which cannot read back or edit them. */
 export class SlackNotifier implements Notifier {
   readonly name: string
   readonly type = 'slack'
@@ -35,7 +35,7 @@ export class SlackNotifier implements Notifier {
 
   async close(): Promise<void> {}
 
-  /** Slack gives a post no id; its word stands for one. */
+  /** Sends one post. Slack returns no ID for it, so the literal `ok` is used as the ID. */
   async #post(url: URL, post: Post, signal: AbortSignal): Promise<Posted> {
     const { thread, timeout } = this.#settings
     const answer = await httpCall({

@@ -4,7 +4,7 @@ import { schema, telegramDriver } from './driver.ts'
 const token = { env: 'TOKEN' }
 
 describe('the settings', () => {
-  it('need a token and a chat, and describe every key', () => {
+  it('a Telegram channel needs a token and a chat, and every setting has a description', () => {
     expect(schema.parse({ token, chats: -1001234567890 })).toMatchObject({
       chats: ['-1001234567890'],
       silent: false,
@@ -28,7 +28,7 @@ describe('the settings', () => {
     [{ token, chats: 1, apiUrl: 'https://user:pass@x' }, 'apiUrl'],
     [{ token, chats: 1, apiUrl: 'https://x/?a=1' }, 'apiUrl'],
     [{ token, chats: 1, parseMode: 'HTML' }, ''],
-  ])('%j is refused', (settings, path) => {
+  ])('the Telegram settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 })
@@ -37,7 +37,7 @@ describe('a short URL', () => {
   it.each([
     ['telegram://123456:hunter2-X_y@telegram?chats=-100,@my_alerts,5:7', ['-100', '@my_alerts', '5:7'], false],
     ['telegram://123456:hunter2-X_y@telegram/?channels=-100&notification=No&preview=no&parseMode=HTML', ['-100'], true],
-  ])('%s is a bot with chats', (text, chats, silent) => {
+  ])('the Telegram short URL %s gives the bot and its chats', (text, chats, silent) => {
     const found = telegramDriver.fromUrl?.(new URL(text))
     if (!found?.ok) throw new Error(found?.sentence)
     expect(found.settings).toMatchObject({ chats, silent, apiUrl: 'https://api.telegram.org', timeout: 10_000 })
@@ -53,7 +53,7 @@ describe('a short URL', () => {
     'telegram://123456:hunter2@telegram?chats=',
     'telegram://123456:hunter2@telegram?chats=hunter2',
     'telegram://123456:hunter2@telegram?chats=1&hunter2=1',
-  ])('%s is refused without being repeated', (text) => {
+  ])('the short URL %s is rejected without being quoted', (text) => {
     const found = telegramDriver.fromUrl?.(new URL(text))
     expect(found?.ok).toBe(false)
     expect(JSON.stringify(found)).not.toContain('hunter2')

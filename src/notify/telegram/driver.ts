@@ -11,7 +11,7 @@ const CHAT = /^(?:-?\d{1,16}|@[A-Za-z]\w{3,31})(?::\d{1,10})?$/
 
 const chat = () => z.union([z.int().transform(String), z.string().regex(CHAT, CHAT_EXPECTED)], { error: CHAT_EXPECTED })
 
-/** The keys of a `telegram` channel. */
+/** The configuration of a `telegram` channel. */
 export const schema = z.strictObject({
   token: secret('token').describe('Token of the bot, as BotFather gave it.'),
   chats: z
@@ -31,11 +31,12 @@ export const schema = z.strictObject({
 
 export type TelegramSettings = SettingsOf<typeof schema>
 
-/** Chats of Telegram, through a bot. */
+/** The channel driver for Telegram bots. */
 export const telegramDriver = {
   type: 'telegram',
   schema,
-  // One a second in a chat, and 20 a minute in a group: https://core.telegram.org/bots/faq#my-bot-is-hitting-limits-how-do-i-avoid-this
+  // Telegram allows one message per second in a chat and 20 per minute in a group
+  // (https://core.telegram.org/bots/faq#my-bot-is-hitting-limits-how-do-i-avoid-this).
   rate: { burst: 5, refillMs: 3000 },
   schemes: ['telegram'],
   fromUrl,
@@ -48,7 +49,7 @@ export const telegramDriver = {
 const NAMES = { chats: 'chats', channels: 'chats', notification: 'notification' }
 const IGNORED = ['preview', 'parsemode', 'title']
 
-/** `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`, as shoutrrr writes it; `notification=no` is silent. */
+/** Parses shoutrrr's `telegram://TOKEN@telegram?chats=ID,ID:THREAD,@name`. `notification=no` turns off the sound. */
 export function fromUrl(url: URL): FromUrl<TelegramSettings> {
   const { username, password, hostname } = url
   if (hostname !== 'telegram' || !/^\d+$/.test(username) || !/^[\w-]+$/.test(password)) {

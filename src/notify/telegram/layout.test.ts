@@ -15,7 +15,7 @@ function shownBy({ text, parse_mode }: Post): string {
 }
 
 describe('the posts of a message', () => {
-  it('keep the limit, hold every alert in order, and are the same wherever they begin', () => {
+  it('Telegram posts respect the limit, keep all alerts in order and are the same when resumed', () => {
     fc.assert(
       fc.property(numberedMessage, fc.boolean(), (message, plain) => {
         const parts = [...partsFrom(0, message, plain)]
@@ -34,14 +34,14 @@ describe('the posts of a message', () => {
     )
   })
 
-  it('are counted after the markup was read, so that escapes cost nothing', () => {
+  it('escapes do not count towards the length of a Telegram post', () => {
     const message = sampleMessage({ alerts: [sampleAlert({ description: '&'.repeat(5000) })] })
     const [post] = partsFrom(0, message, false)
     expect(shownBy(post!.body).length).toBeGreaterThan(4000)
     expect(post!.body.text.length).toBeGreaterThan(15_000)
   })
 
-  it('are few, also where alerts are many and long', () => {
+  it('many long alerts take only a few Telegram posts', () => {
     const alert = sampleAlert({ description: '<&>'.repeat(10_000) })
     const posts = (count: number) => {
       return [...partsFrom(0, sampleMessage({ alerts: Array.from({ length: count }, () => alert) }), false)].length
@@ -49,7 +49,7 @@ describe('the posts of a message', () => {
     expect([1, 5, 10, 100, 1000].map(posts)).toEqual([1, 5, 5, 13, 125])
   })
 
-  it.each(MARKUP)('show %j as text', (text) => {
+  it.each(MARKUP)('Telegram posts show %j literally', (text) => {
     const alert = sampleAlert({ summary: `x ${text}`, description: text })
     const message = sampleMessage({ title: text, late: text, alerts: [alert] })
     for (const plain of [false, true]) {
@@ -65,7 +65,7 @@ describe('the posts of a message', () => {
     }
   })
 
-  it('show a link that was given as a link, and nothing else in it', () => {
+  it('a link in a Telegram post is rendered as a link and cannot inject markup', () => {
     const runbookUrl = 'https://example.org/?a=1&b="><b>x</b>'
     const [post] = partsFrom(0, sampleMessage({ alerts: [sampleAlert({ runbookUrl })] }), false)
     expect(parseHtml(post!.body.text)).toMatchObject({ links: ['https://example.org/?a=1&b=%22%3E%3Cb%3Ex%3C/b%3E'] })

@@ -4,7 +4,9 @@ import { linesWithoutLinks, links } from '../links.ts'
 import { type Part, packed, share, written } from '../parts.ts'
 import { isAllInTitle, mark, oneLine, titleLine } from '../wording.ts'
 
-/** Characters of a message, after its markup was read: https://core.telegram.org/bots/api#sendmessage */
+/**
+ * The maximum number of characters in a message, not counting markup (https://core.telegram.org/bots/api#sendmessage).
+ */
 const MAX_TEXT = 4096
 const MAX_TITLE = 300
 const MAX_LATE = 300
@@ -13,8 +15,8 @@ const MAX_HEADLINE = 300
 export type Post = { readonly text: string; readonly parse_mode?: 'HTML' }
 
 /**
- * The posts that hold the alerts from the one numbered `from` on. A long alert is cut, and the more so the more of them
- * there are; none is left out. The same alerts come in the same posts wherever it begins.
+ * Splits the alerts from index `from` onward into posts. The more alerts there are, the more each is truncated, but
+ * none is omitted. Resuming at a later post yields the same grouping.
  */
 export function* partsFrom(from: number, message: Message, plain: boolean): Generator<Part<Post>> {
   const form = plain ? PLAIN : HTML
@@ -33,7 +35,7 @@ export function* partsFrom(from: number, message: Message, plain: boolean): Gene
   }
 }
 
-/** One alert in at most `max` characters. Links that would leave too little for words are left out. */
+/** Renders one alert in at most `max` characters. Links are omitted if they would take too much of the room. */
 function textOf(alert: MessageAlert, message: Message, form: Form, max: number): string {
   const head = isAllInTitle(message)
     ? ''
@@ -47,26 +49,26 @@ function textOf(alert: MessageAlert, message: Message, form: Form, max: number):
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' }
-/** Nothing to see, and no name of anybody any more. */
+/** An invisible character that prevents an `@name` from being treated as a mention. */
 const WORD_JOINER = '\u2060'
 
 /**
- * Text from outside, for `parse_mode` HTML: https://core.telegram.org/bots/api#html-style. A name after an `@` would be
- * called, whatever the mode; no escape is known for that.
+ * Escapes untrusted text for `parse_mode` HTML (https://core.telegram.org/bots/api#html-style). Telegram treats `@name`
+ * as a mention in every mode and has no escape for it, so a word joiner is inserted.
  */
 const inHtml: Escape = (character, at, text) => ENTITIES[character] ?? withoutCall(character, at, text)
 
-/** The same without a mode. */
+/** Neutralizes mentions in untrusted text. */
 const withoutCall: Escape = (character, at, text) => {
   if (character !== '@' || !/[A-Za-z]/.test(text[at + 1] ?? '') || /\w/.test(text[at - 1] ?? '')) return character
   return `@${WORD_JOINER}`
 }
 
-/** The same in an address, where the mark has another spelling that means the same. */
+/** Matches an `@` that would start a mention inside a URL, where it can be percent-encoded instead. */
 const NAME_IN_ADDRESS = /(?<!\w)@(?=[A-Za-z])/g
 
 type Form = {
-  /** Text from outside in at most `max` characters as they are counted: after the markup was read. */
+  /** Escapes untrusted text and truncates it to `max` characters, not counting markup. */
   text(from: string, max: number): string
   bold(written: string): string
   link(word: string, address: string): string

@@ -64,7 +64,7 @@ const resolved = sampleMessage({
 })
 
 describe('a message', () => {
-  it('has a bold title, its words and its links', async () => {
+  it('a Telegram message has a bold title, text and links', async () => {
     const { manners, send } = await bench({}, { silent: true, threadId: 7 })
     const outcome = await send({ message: sampleMessage({ late: 'delivered 3 h late' }) })
     expect(outcome).toEqual({ ok: true, ref: JSON.stringify({ [A]: { alerts: 1, ids: ['101'] } }) })
@@ -91,7 +91,7 @@ describe('a message', () => {
     ])
   })
 
-  it('goes to the topic of each chat; the general topic is none', async () => {
+  it("a Telegram message goes to each chat's topic and omits the ID of the general topic", async () => {
     const { manners, send } = await bench({}, { chats: [`${A}:7`, `${B}:1`, C] })
     expect(await send()).toMatchObject({ ok: true })
     expect(manners.messages.map(({ chat, thread, silent }) => [chat, thread, silent])).toEqual([
@@ -101,7 +101,7 @@ describe('a message', () => {
     ])
   })
 
-  it('calls nobody whose name stands in an address', async () => {
+  it('an @name in a URL does not mention anyone', async () => {
     const { manners, send } = await bench()
     const alerts = [sampleAlert({ link: 'https://example.org/@someone?by=@another' })]
     for (const plain of [true, false]) await send({ message: sampleMessage({ alerts }), plain })
@@ -109,7 +109,7 @@ describe('a message', () => {
     expect(manners.messages[0]?.text).toContain('https://example.org/%40someone?by=%40another')
   })
 
-  it('is taken whatever is in it, with every alert once and in order, and calls nobody', async () => {
+  it('Telegram accepts any message, with every alert once, in order and without mentions', async () => {
     const { manners, send } = await bench()
     let seen = 0
     await fc.assert(
@@ -126,15 +126,15 @@ describe('a message', () => {
   })
 })
 
-describe('a service in trouble', () => {
-  it.each(FAULTS)('$mode', async ({ mode, ...refusal }) => {
+describe('service failures', () => {
+  it.each(FAULTS)('the Telegram fault $mode is classified', async ({ mode, ...refusal }) => {
     const { server, send, manners } = await bench({}, { timeout: '500ms' })
     server.mode = mode
     expect(refusalIn(await send())).toMatchObject(refusal)
     expect(manners.messages.length).toBe(mode === 'lost' ? 1 : 0)
   })
 
-  it('that is slow is waited for', async () => {
+  it('a slow Telegram response is awaited', async () => {
     const { server, send } = await bench()
     server.mode = 'slow'
     server.slowMs = 50
@@ -152,34 +152,37 @@ describe('a service in trouble', () => {
       'rejected',
       'it answered 403: Forbidden: bot was kicked from the supergroup chat',
     ],
-  ] as const)('%s is permanent', async (_, options, settings, code, sentence) => {
+  ] as const)('a Telegram failure is permanent: %s', async (_, options, settings, code, sentence) => {
     const { send } = await bench(options, settings)
     expect(refusalIn(await send())).toMatchObject({ code, sentence, advice: 'never', mayHaveArrived: false })
   })
 
-  it('refuses the form: plain, then never', async () => {
+  it('a rejected Telegram message falls back to the plain form and then fails permanently', async () => {
     const { manners, send } = await bench()
     manners.reply = () => ({ status: 400, body: '{"ok":false,"description":"Bad Request: can\'t parse entities"}' })
     expect(refusalIn(await send())).toMatchObject({ code: 'rejected', advice: 'plain' })
     expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', advice: 'never' })
   })
 
-  it.each(['', 'hunter2', '123456:hunter2/../x', '123456 :hunter2'])('%j is no token', async (text) => {
-    const { server } = await bench()
-    const settings = schema.omit({ token: true }).parse({ chats: A, apiUrl: server.url })
-    const notifier = new TelegramNotifier('ops', { ...settings, token: new Disclosed(text) })
-    const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
-    expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
-    expect(server.requests).toEqual([])
-  })
+  it.each(['', 'hunter2', '123456:hunter2/../x', '123456 :hunter2'])(
+    'the invalid Telegram token %j is rejected',
+    async (text) => {
+      const { server } = await bench()
+      const settings = schema.omit({ token: true }).parse({ chats: A, apiUrl: server.url })
+      const notifier = new TelegramNotifier('ops', { ...settings, token: new Disclosed(text) })
+      const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
+      expect(refusalIn(outcome)).toMatchObject({ code: 'rejected', advice: 'later' })
+      expect(server.requests).toEqual([])
+    },
+  )
 
-  it('a token that is not to be had can be had later', async () => {
+  it('an unreadable Telegram token is a retryable failure', async () => {
     const notifier = new TelegramNotifier('ops', schema.parse({ token: { env: 'NO_SUCH_TOKEN' }, chats: 1 }))
     const outcome = await notifier.send({ message: sampleMessage(), plain: false }, never)
     expect(refusalIn(outcome)).toMatchObject({ code: 'secret-missing', advice: 'later' })
   })
 
-  it('what it repeats of the token is not shown', async () => {
+  it('a token that Telegram echoes is redacted', async () => {
     const { manners, send } = await bench()
     manners.reply = ({ path }) => ({ status: 400, body: `no ${path} and no hunter2-bot` })
     expect(refusalIn(await send()).sentence).toBe('it answered 400: no /bot***/sendMessage and no ***')
@@ -187,7 +190,7 @@ describe('a service in trouble', () => {
 })
 
 describe('a group that became a supergroup', () => {
-  it('is followed, also by edits', async () => {
+  it('messages and edits follow a group that became a supergroup', async () => {
     const { manners, server, send } = await bench({ chats: { [B]: { movedTo: Number(A) }, [A]: {} } }, { chats: B })
     const ref = refIn(await send())
     expect(manners.messages).toMatchObject([{ chat: A }])
@@ -198,7 +201,7 @@ describe('a group that became a supergroup', () => {
 })
 
 describe('several chats', () => {
-  it('each get a message once, whatever becomes of the others', async () => {
+  it('each chat gets a message once, even if other chats fail', async () => {
     const { manners, server, send } = await bench(
       { chats: { [A]: {}, [B]: { kicked: true }, [C]: {} } },
       { chats: [A, B, C] },
@@ -213,14 +216,14 @@ describe('several chats', () => {
     expect(server.requests).toHaveLength(4)
   })
 
-  it('are not asked one after the other while the service is down', async () => {
+  it('the remaining chats are skipped while Telegram is down', async () => {
     const { server, send } = await bench({}, { chats: [A, B, C] })
     server.mode = 'error'
     expect(refusalIn(await send())).toMatchObject({ code: 'server-error', advice: 'later' })
     expect(server.requests).toHaveLength(1)
   })
 
-  it('rest each for itself', async () => {
+  it('each chat has its own rate limit', async () => {
     let now = 0
     const { make, manners, pass, send, server } = await bench(
       { bucket: { calls: 1, windowMs: 20_000, now: () => now } },
@@ -231,7 +234,7 @@ describe('several chats', () => {
     const first = refusalIn(await send({ message }, notifier))
     expect(first).toMatchObject({ code: 'rate-limited', advice: 'later', retryAfterMs: 20_000 })
     expect(manners.messages.map(({ chat }) => chat)).toEqual([A, B])
-    // Too early: the service is not asked again.
+    // The rate limit has not expired, so no request is sent.
     const asked = server.requests.length
     const again = refusalIn(await send({ message, progress: first.progress ?? '' }, notifier))
     expect(again).toMatchObject({ code: 'rate-limited', retryAfterMs: 20_000 })
@@ -252,22 +255,25 @@ describe('several chats', () => {
 })
 
 describe('a message of several posts', () => {
-  it.each(['reset', 'error', 'garbage'] as const)('%s in between: the rest goes on from there', async (mode) => {
-    const { manners, send, server } = await bench()
-    const message = longMessage(4)
-    const stop = server.watch(() => {
-      if (server.requests.length === 2) server.mode = mode
-    })
-    const refusal = refusalIn(await send({ message }))
-    stop()
-    server.mode = 'up'
-    expect(await send({ message, progress: refusal.progress ?? '' })).toMatchObject({ ok: true })
-    expect(tokensIn(manners.messages.map(({ text }) => text))).toEqual(message.alerts.map((_, nth) => tokenOf(nth)))
-  })
+  it.each(['reset', 'error', 'garbage'] as const)(
+    'after the fault %s between posts, delivery resumes at the next post',
+    async (mode) => {
+      const { manners, send, server } = await bench()
+      const message = longMessage(4)
+      const stop = server.watch(() => {
+        if (server.requests.length === 2) server.mode = mode
+      })
+      const refusal = refusalIn(await send({ message }))
+      stop()
+      server.mode = 'up'
+      expect(await send({ message, progress: refusal.progress ?? '' })).toMatchObject({ ok: true })
+      expect(tokensIn(manners.messages.map(({ text }) => text))).toEqual(message.alerts.map((_, nth) => tokenOf(nth)))
+    },
+  )
 })
 
 describe('an edit', () => {
-  it('changes the message in every chat, and that it says so already is a success', async () => {
+  it('an edit changes the message in every chat and succeeds if nothing changed', async () => {
     const { manners, send } = await bench({}, { chats: [A, C] })
     const ref = refIn(await send())
     expect(await send({ message: resolved, edit: ref })).toEqual({ ok: true, ref })
@@ -279,21 +285,21 @@ describe('an edit', () => {
     expect(manners.messages.map(({ edits }) => edits)).toEqual([1, 1])
   })
 
-  it('takes away the posts that it does not need any more, and adds those that it needs', async () => {
+  it('a Telegram edit deletes surplus posts and adds missing ones', async () => {
     const { manners, send } = await bench()
     const ref = refIn(await send({ message: longMessage(3) }))
     expect(manners.messages).toHaveLength(3)
     const smaller = refIn(await send({ message: longMessage(1), edit: ref }))
     expect(manners.messages).toHaveLength(1)
     await send({ message: longMessage(2), edit: smaller })
-    // The first says the same all the time.
+    // The first post is unchanged throughout.
     expect(manners.messages.map(({ id, edits }) => [id, edits])).toEqual([
       [101, 0],
       [104, 0],
     ])
   })
 
-  it('of a message that is gone is sent as a new message', async () => {
+  it('an edit of a deleted Telegram message is sent as a new message', async () => {
     const { manners, send } = await bench({}, { chats: [A, B] })
     const ref = refIn(await send())
     manners.takeAway(101)
@@ -307,14 +313,14 @@ describe('an edit', () => {
     'MESSAGE_EDIT_TIME_EXPIRED',
     'MESSAGE_AUTHOR_REQUIRED',
     'there is no text in the message to edit',
-  ])('that can never pass is sent as a new message: %s', async (description) => {
+  ])('an edit that can never succeed is sent as a new message: %s', async (description) => {
     const { manners, send } = await bench()
     const ref = refIn(await send())
     manners.fix(101, description)
     expect(refusalIn(await send({ message: resolved, edit: ref }))).toMatchObject({ advice: 'anew' })
   })
 
-  it('that is refused for a reason nobody knows is sent plainly, and then anew', async () => {
+  it('an edit that is rejected for an unknown reason is retried in the plain form and then as a new message', async () => {
     const { manners, send } = await bench()
     const ref = refIn(await send())
     manners.fix(101, 'SOMETHING_NEW')
@@ -322,7 +328,7 @@ describe('an edit', () => {
     expect(refusalIn(await send({ message: resolved, edit: ref, plain: true }))).toMatchObject({ advice: 'anew' })
   })
 
-  it('of what is no reference sends a message', async () => {
+  it('a Telegram edit with an invalid reference sends a new message', async () => {
     const { manners, send } = await bench()
     for (const edit of ['garbage', 'null', '[1]', `{"${A}":5}`])
       expect(await send({ edit })).toMatchObject({ ok: true })

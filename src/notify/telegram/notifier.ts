@@ -15,17 +15,17 @@ import {
 import type { TelegramSettings } from './driver.ts'
 import { type Post, partsFrom } from './layout.ts'
 
-/** What was got through in each chat. */
+/** The delivery progress of a message in each chat. */
 type InChats = Readonly<Record<string, Progress>>
 
 type Refused = { readonly chat: string; readonly refusal: Refusal }
 
-/** What is to be done of several refusals: the first that is found. */
+/** If several chats fail, the advice that comes first in this list wins. */
 const URGENCY = ['anew', 'later', 'plain', 'never'] as const
 
 /**
- * Chats of Telegram, through a bot. What it sent it can change, but not find again: bots read no history. Each chat has
- * a progress of its own, so that one that refuses keeps no other waiting, and none gets anything twice.
+ * Sends messages through a Telegram bot. It can edit them but not read them back, because bots cannot read chat
+ * history. Progress is tracked per chat, so that a failing chat does not delay the others and no chat gets a duplicate.
  */
 export class TelegramNotifier implements Notifier {
   readonly name: string
@@ -34,7 +34,7 @@ export class TelegramNotifier implements Notifier {
   readonly #settings: TelegramSettings
   readonly #client: TelegramClient
   readonly #now: () => number
-  /** Chats that want no post before. */
+  /** The time until which each chat is rate-limited. */
   readonly #restUntil = new Map<string, number>()
 
   constructor(name: string, settings: TelegramSettings, now = () => performance.now()) {
@@ -55,7 +55,7 @@ export class TelegramNotifier implements Notifier {
         const { progress, stopped } = await this.#sendTo(chat, request, before[chat], old[chat], signal)
         reached = { ...reached, [chat]: progress }
         if (stopped !== undefined) refusals.push({ chat, refusal: stopped })
-        // The service itself is in trouble; the next chat would only wait for the same.
+        // The service itself is failing, so the remaining chats would fail too.
         if (stopped !== undefined && isOfService(stopped)) break
       }
       return this.#outcome(reached, refusals, request)
@@ -78,7 +78,7 @@ export class TelegramNotifier implements Notifier {
       const id = old[index]
       if (id === undefined) return this.#client.post(chat, body, signal)
       const edited = await this.#client.edit(chat, id, body, signal)
-      // A chat that is closed to the bot takes no new message either, and the other chats would get it twice.
+      // A chat that blocks the bot would reject a new message too, and the other chats would get a duplicate.
       return !edited.ok && edited.advice === 'never' ? edited : resendIfFinal(edited, plain)
     }
     const way = { withinMs: this.#settings.timeout, signal, now: this.#now }
@@ -106,7 +106,7 @@ export class TelegramNotifier implements Notifier {
       ...refusal,
       sentence:
         all === 1 ? refusal.sentence : `${sent} of ${all} chats have it; chat ${first.chat}: ${refusal.sentence}`,
-      // A chat that wants to rest for longer is left alone all the same.
+      // The shortest delay is enough, because chats with a longer rate limit are skipped on the retry.
       ...(waits.length === 0 ? {} : { retryAfterMs: Math.min(...waits) }),
       mayHaveArrived: refusals.some(({ refusal: { mayHaveArrived } }) => mayHaveArrived),
       ...(advice === 'anew' || Object.keys(written).length === 0 ? {} : { progress: JSON.stringify(written) }),
@@ -118,7 +118,7 @@ function isOfService({ code, advice }: Refusal): boolean {
   return (advice === 'later' && code !== 'rate-limited') || code === 'credentials-refused'
 }
 
-/** Of what an earlier try answered; anything else is nothing yet. */
+/** Parses the progress from an earlier attempt. Invalid input means that nothing has been sent. */
 function inChats(text: string | undefined): InChats {
   const found = Object.entries(parseJsonObject(text ?? '') ?? {})
   return Object.fromEntries(
@@ -129,10 +129,10 @@ function inChats(text: string | undefined): InChats {
   )
 }
 
-/** The calls of a bot. Its token is a part of every address. */
+/** A client for the Bot API. Every request URL contains the secret token. */
 class TelegramClient {
   readonly #settings: TelegramSettings
-  /** Groups that became supergroups since the configuration was written: old id, new id. */
+  /** Maps the configured ID of each group that has become a supergroup to its new ID. */
   readonly #moved = new Map<string, string>()
 
   constructor(settings: TelegramSettings) {
@@ -147,7 +147,7 @@ class TelegramClient {
     const { silent, threadId } = this.#settings
     const [id = '', topic] = chat.split(':')
     const thread = topic === undefined ? threadId : Number(topic)
-    // The general topic has the number 1, and is where a message goes that names none.
+    // The general topic has the ID 1 and is addressed by omitting the thread ID.
     const options = { disable_notification: silent, message_thread_id: thread === 1 ? undefined : thread, ...quiet }
     const token = this.#token()
     return postedOf(await this.#toChat('sendMessage', token, id, { ...post, ...options }, signal), token)
@@ -160,7 +160,7 @@ class TelegramClient {
     return postedOf(await this.#toChat('editMessageText', token, id, body, signal), token, message)
   }
 
-  /** That it cannot be taken away, as after two days, is no failure of the message. */
+  /** Deletes a post and ignores failures. For example, Telegram does not delete messages older than two days. */
   async remove(chat: string, message: string, signal: AbortSignal): Promise<void> {
     const [id = ''] = chat.split(':')
     await this.#toChat('deleteMessage', this.#token(), id, { message_id: Number(message) }, signal)
@@ -195,10 +195,10 @@ class TelegramClient {
   }
 }
 
-/** Nobody wants the preview of a graph below each alert. */
+/** Link previews are disabled so that a graph does not appear below every alert. */
 const quiet = { link_preview_options: { is_disabled: true } }
 
-/** The common form of answers: https://core.telegram.org/bots/api#making-requests */
+/** The common format of Bot API responses (https://core.telegram.org/bots/api#making-requests). */
 type Said = {
   readonly ok?: unknown
   readonly description?: unknown
@@ -208,11 +208,16 @@ type Said = {
 
 const NOT_THERE =
   /chat not found|message thread not found|group is deactivated|PEER_ID_INVALID|TOPIC_(?:CLOSED|DELETED)/i
-/** Of an edit that never passes. Words in capitals are those of Telegram's servers, which the Bot API hands on. */
+/**
+ * Matches errors for edits that can never succeed. The Bot API passes on the upper-case codes from Telegram's servers.
+ */
 const GONE =
   /message to edit not found|message can't be edited|no text in the message to edit|MESSAGE_(?:ID_INVALID|EDIT_TIME_EXPIRED|AUTHOR_REQUIRED)/i
 
-/** `edited`: the id of the message that was to be changed. That it says so already is a success. */
+/**
+ * Interprets the response to a post or an edit. `edited` is the ID of the edited message. An edit that changes nothing
+ * succeeds.
+ */
 function postedOf(answer: HttpAnswer | HttpFailure, token: string, edited?: string): Posted {
   if (!answer.ok) return unanswered(answer)
   const said = bodyOf(answer)
@@ -229,7 +234,7 @@ function postedOf(answer: HttpAnswer | HttpFailure, token: string, edited?: stri
   return { ok: true, id: String(id) }
 }
 
-/** Where the chat has gone: a group that became a supergroup has another id. */
+/** Returns the new chat ID if the response says that the group has become a supergroup. */
 export function movedTo(answer: HttpAnswer | HttpFailure): string | undefined {
   const id = answer.ok && answer.status === 400 ? bodyOf(answer)?.parameters?.migrate_to_chat_id : undefined
   return Number.isInteger(id) ? String(id) : undefined
@@ -248,7 +253,7 @@ function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): R
   }
   if (status === 400 && GONE.test(words)) return refused('not-found', 'anew', sentence)
   if (status === 400 && NOT_THERE.test(words)) return refused('not-found', 'never', sentence)
-  // Taken out of the chat or blocked there, which says nothing of other chats.
+  // The bot was removed from this chat or blocked in it. Other chats may still work.
   if (status === 403) return refused('rejected', 'never', sentence)
   if (status === 404)
     return refused('not-found', 'never', `${sentence}: there is no such bot, or no Bot API at its address`)

@@ -9,7 +9,7 @@ type Fault = {
   readonly mayHaveArrived: boolean
 }
 
-/** What every channel answers where its service fails in one of the usual ways. */
+/** The outcome that every channel must return for each common service failure. */
 export const FAULTS: readonly Fault[] = [
   { mode: 'ratelimit', code: 'rate-limited', advice: 'later', mayHaveArrived: false },
   { mode: 'error', code: 'server-error', advice: 'later', mayHaveArrived: false },
@@ -22,7 +22,7 @@ export const FAULTS: readonly Fault[] = [
 
 export type Refusal = Extract<SendOutcome, { ok: false }>
 
-/** The refusal of a try; a success is an error of the test. */
+/** Returns the failure of an attempt, and throws if the attempt succeeded. */
 export function refusalOf(outcome: SendOutcome): Refusal {
   if (outcome.ok) throw new Error('a refusal was expected')
   return outcome

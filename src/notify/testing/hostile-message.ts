@@ -15,7 +15,7 @@ const NASTY = [
   '&amp;&lt;',
 ]
 
-/** Anything that a label may hold, up to a few thousand characters. */
+/** Generates arbitrary label text of up to a few thousand characters. */
 const text = fc.oneof(
   fc.string({ maxLength: 60 }),
   fc.string({ unit: 'binary', maxLength: 60 }),
@@ -39,7 +39,7 @@ const address = fc.oneof(
   text,
 )
 
-/** Times come from other machines, and are what those think. */
+/** Generates timestamps, including invalid ones, because they come from other machines' clocks. */
 const moment = fc.oneof(fc.integer({ min: 1_700_000_000_000, max: 1_900_000_000_000 }), fc.constantFrom(0, -1, 9e15))
 const severity = fc.constantFrom('info', 'warning', 'critical', 'emergency')
 const status = fc.constantFrom('firing', 'resolved', 'notice')
@@ -81,7 +81,7 @@ const alert: fc.Arbitrary<MessageAlert> = fc.record(
   },
 )
 
-/** A message as bad as it gets: many alerts, each with whatever somebody put into its labels. */
+/** Generates worst-case messages with many alerts and arbitrary label text. */
 export const hostileMessage: fc.Arbitrary<Message> = fc.record(
   {
     key: fc.stringMatching(/^[A-Za-z0-9-]{1,80}$/),
@@ -99,7 +99,7 @@ export const hostileMessage: fc.Arbitrary<Message> = fc.record(
   { requiredKeys: ['key', 'thread', 'kind', 'status', 'severity', 'title', 'alerts', 'createdMs', 'sender'] },
 )
 
-/** Those alerts whose summary does not begin in the texts, each after the one before it. Empty: all do. */
+/** Returns the indexes of the alerts whose summaries do not appear in the texts in the expected order. */
 export function missingIn(texts: readonly string[], message: Message): readonly number[] {
   if (isAllInTitle(message)) return []
   const all = texts.join('\n')

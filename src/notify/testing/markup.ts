@@ -1,4 +1,4 @@
-/** What people and machines put into labels to break out of a channel's text, or by mistake. */
+/** Label values that could break out of a channel's text format, deliberately or by accident. */
 export const MARKUP = [
   '@everyone @here <@1> <@&2> <#3> <!channel> <!here|x> <@U123> @channel',
   '**bold** *it* _it_ ~~no~~ ~no~ ||spoiler|| `code` ```js\nblock```',

@@ -2,7 +2,7 @@ import type { Message, MessageAlert } from '../../ports/notifier.ts'
 
 const FIRED_MS = Date.UTC(2026, 2, 1, 2, 10)
 
-/** A watchdog alert, as the dispatcher would hand it to a channel. */
+/** Returns a typical alert, as the dispatcher would pass it to a channel. */
 export function sampleAlert(own: Partial<MessageAlert> = {}): MessageAlert {
   return {
     incident: 7,

@@ -7,7 +7,7 @@ import { webhookDriver } from './driver.ts'
 const { schema } = webhookDriver
 
 describe('settings', () => {
-  it('are an address', () => {
+  it('a webhook channel needs only a URL', () => {
     const settings: WebhookSettings = schema.parse({ url: 'https://h/hook?a=b' })
     expect(settings).toEqual({ url: 'https://h/hook?a=b', headers: {}, timeout: 10_000 })
     expect(schema.parse({ url: { file: '/run/hook' } }).url).toMatchObject({ source: { file: '/run/hook' } })
@@ -23,11 +23,11 @@ describe('settings', () => {
     [{ url: 'https://h', headers: { 'x-watchdog-signature': 't=1' } }, 'headers.x-watchdog-signature'],
     [{ url: 'https://h', headers: { Authorization: 'x' }, token: { env: 'T' } }, 'token'],
     [{ url: 'https://h', signingSecret: 'inline' }, 'signingSecret'],
-  ])('%j are refused', (settings, path) => {
+  ])('the webhook settings %j are rejected', (settings, path) => {
     expect(schema.safeParse(settings).error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  it('are all described', () => {
+  it('every webhook setting has a description', () => {
     const { properties = {} } = z.toJSONSchema(schema, { io: 'input' })
     expect(Object.entries(properties).filter(([, value]) => !Object.hasOwn(Object(value), 'description'))).toEqual([])
   })
@@ -43,7 +43,7 @@ describe('a short URL', () => {
     ['generic+http://h/hook', 'http://h/hook'],
     ['generic+https://ada:l0ve@h/hook', 'https://ada:l0ve@h/hook'],
     ['generic://h', 'https://h'],
-  ])('%s', (text, address) => {
+  ])('the webhook short URL %s is parsed', (text, address) => {
     const found = webhookDriver.fromUrl(new URL(text))
     if (!found.ok) throw new Error(found.sentence)
     const { url } = found.settings
@@ -67,13 +67,13 @@ describe('a short URL', () => {
     ['@a=1&@a=2', { a: '1' }],
     ['contenttype=text/json', { 'content-type': 'text/json' }],
     ['contentType=text/json&@Content-Type=a/b', { 'content-type': 'a/b' }],
-  ])('has headers that are no part of its address: %s', (query, headers) => {
+  ])('headers in a short URL are removed from the target URL: %s', (query, headers) => {
     const seen = read(`generic://h/hook?x=1&${query}&y=%40`)
     expect(seen).toMatchObject({ address: 'https://h/hook?x=1&y=%40', headers })
     expect(JSON.stringify(seen.found)).not.toContain('s3cret')
   })
 
-  it('says what the body is made of, and an address may have a name that is an option, too', () => {
+  it('a short URL can set the body format and keep a parameter that is named like an option', () => {
     const query = 'template=JSON&titleKey=subject&messagekey=text&$chat=s3cret&title=x&method=put&__title=mine&__x=1'
     const { found, address, form, method } = read(`generic://h/hook?${query}`)
     expect([address, method]).toEqual(['https://h/hook?title=mine&__x=1', 'PUT'])
@@ -90,12 +90,12 @@ describe('a short URL', () => {
     '@X=s3cr%C3%A9t',
     'template=s3cret',
     'method=s3cret',
-  ])('?%s is refused without repeating it', (query) => {
+  ])('the query ?%s is rejected without being quoted', (query) => {
     const found = webhookDriver.fromUrl(new URL(`generic://h/hook?${query}`))
     expect(found).toMatchObject({ ok: false, sentence: expect.not.stringContaining('s3cr') })
   })
 
-  it('without a host is refused', () => {
+  it('a short URL without a host is rejected', () => {
     expect(webhookDriver.fromUrl(new URL('generic:///s3cret'))).toEqual({
       ok: false,
       sentence: 'the host is missing; expected generic://HOST/PATH',

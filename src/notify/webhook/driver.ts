@@ -8,7 +8,7 @@ import { wrong, yesOrNo } from '../short-url.ts'
 
 const HEADER_NAME = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$/
 const HEADER_VALUE = /^[\t\x20-\x7e]*$/
-/** Set by ourselves or by HTTP. */
+/** Matches the headers that the watchdog or the HTTP client sets. */
 const RESERVED =
   /^(?:content-type|content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|user-agent|x-watchdog-.*)$/i
 
@@ -53,23 +53,23 @@ function isWebAddress(text: string): boolean {
 const METHODS = ['POST', 'PUT', 'PATCH', 'GET'] as const
 export type Method = (typeof METHODS)[number]
 
-/** What a short URL asks of the body. */
+/** The body format that a short URL specifies. */
 export type BodyForm = {
-  /** Nothing else than these fields: what shoutrrr sends with `template=json`. */
+  /** Whether to send only these fields, as shoutrrr does with `template=json`. */
   readonly only: boolean
   readonly titleKey?: string | undefined
   readonly messageKey?: string | undefined
-  /** Each may be a secret. */
+  /** Additional body fields. Each value is treated as a secret. */
   readonly extra: Readonly<Record<string, Revealable>>
 }
 
 export type WebhookSettings = SettingsOf<typeof schema> & {
-  /** Only a short URL sets these. */
+  /** Only a short URL can set the method and the body format. */
   readonly method?: Method
   readonly form?: BodyForm
 }
 
-/** Any program that takes JSON by HTTP. What it gets: `payloadText`; how it is signed: `signatureOf`. */
+/** The channel driver that posts JSON over HTTP. `payloadText` describes the body, and `signatureOf` the signature. */
 export const webhookDriver = {
   type: 'webhook',
   schema,
@@ -82,12 +82,16 @@ export const webhookDriver = {
   },
 } satisfies ChannelDriver<WebhookSettings>
 
-/** Options of the service itself; `__title` is a `title` of the address. */
+/**
+ * These parameters configure the channel. To keep one in the target URL, prefix it with two underscores (`__title`).
+ */
 const OPTIONS = ['contenttype', 'disabletls', 'template', 'title', 'titlekey', 'messagekey', 'method']
-/** HTTP's own, and ours. */
+/** Matches the headers that a short URL may not set, because they belong to HTTP or to the watchdog. */
 const NOT_GIVEN = /^(?:content-length|host|connection|transfer-encoding|expect|upgrade|te|trailer|x-watchdog-.*)$/i
 
-/** What stands behind the `?`, sorted. `kept` is the query of the address, spelled as it was. */
+/**
+ * The parameters of a short URL, grouped by purpose. `kept` holds those of the target URL in their original encoding.
+ */
 type Query = {
   readonly kept: readonly string[]
   readonly headers: ReadonlyMap<string, string>
@@ -96,9 +100,10 @@ type Query = {
 }
 
 /**
- * `generic://HOST/PATH?QUERY` is https, `generic+http://` or `?disabletls=yes` http. As in shoutrrr `@NAME=VALUE` is a
- * header and `$NAME=VALUE` a field of the body, neither of them a part of the address, which ends in the logs of others;
- * all else stays as it is. Source: pkg/services/specialized/generic of nicholas-fedor/shoutrrr 0.9.1.
+ * Parses `generic://HOST/PATH?QUERY`, which uses https unless it has `generic+http://` or `?disabletls=yes`. As in
+ * shoutrrr, `@NAME=VALUE` sets a header and `$NAME=VALUE` sets a body field. Both are removed from the target URL,
+ * which may be logged by other servers. Other parameters are kept. See pkg/services/specialized/generic in
+ * nicholas-fedor/shoutrrr 0.9.1.
  */
 export function fromUrl(url: URL): FromUrl<WebhookSettings> {
   const { protocol, host } = url
@@ -114,7 +119,7 @@ export function fromUrl(url: URL): FromUrl<WebhookSettings> {
   if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return wrong('the only template is json')
   const type = options.get('contenttype') || undefined
   const all = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
-  // Neither name nor value is repeated: a forgotten `&` makes one a part of the other.
+  // The error quotes neither the name nor the value, because a missing `&` could put a secret in either.
   if (all.some(([name, value]) => !HEADER_NAME.test(name) || NOT_GIVEN.test(name) || !HEADER_VALUE.test(value))) {
     return wrong(
       'a header (@NAME=VALUE) cannot be sent: it is one that HTTP or this program sets, or is not plain text',
@@ -138,7 +143,7 @@ function sorted(search: string): Query {
   const headers = new Map<string, string>()
   const extra = new Map<string, string>()
   const options = new Map<string, string>()
-  /** The first of a name counts. */
+  /** If a name is repeated, its first value wins. */
   const put = (where: Map<string, string>, name: string, value: string) => {
     if (!where.has(name)) where.set(name, value)
   }
@@ -153,7 +158,7 @@ function sorted(search: string): Query {
   return { kept, headers, extra, options }
 }
 
-/** `acceptLanguage` is Accept-Language. What has a dash is written as a header already. */
+/** Converts a name such as `acceptLanguage` to `accept-language`. A name that contains a dash is only lowercased. */
 function headerName(name: string): string {
   const dashed = name.includes('-') ? name : name.replace(/(?<=[a-z0-9])(?=[A-Z])/g, '-')
   return dashed.toLowerCase()

@@ -26,7 +26,7 @@ async function lab(options: WebhookOptions = {}, own: (url: string) => Partial<W
   return { manners, server, notifier, send: (request: SendRequest) => notifier.send(request, never) }
 }
 
-/** The notifier of a short URL, which begins with `generic://` in place of the server's `http://`. */
+/** Creates a notifier from a short URL in which `generic://` replaces the server's `http://`. */
 async function byShortUrl(query: string, options: WebhookOptions = {}) {
   const { server, manners } = await lab(options)
   const made = webhookDriver.fromUrl(new URL(`${server.url.replace('http:', 'generic+http:')}/hook?${query}`))
@@ -38,7 +38,7 @@ async function byShortUrl(query: string, options: WebhookOptions = {}) {
 const rich = (message: Message = sampleMessage()): SendRequest => ({ message, plain: false })
 
 describe('a short URL', () => {
-  it('has its headers sent as headers, with our payload and further fields', async () => {
+  it('the headers and extra fields of a short URL are sent with the standard payload', async () => {
     const { server, manners, send } = await byShortUrl('a=b&@Authorization=Bearer+s3cret-token&$room=s3cret-room', {
       token: 's3cret-token',
     })
@@ -47,7 +47,7 @@ describe('a short URL', () => {
     expect([...manners.deliveries.values()]).toMatchObject([{ payload: { version: '1', room: 's3cret-room' } }])
   })
 
-  it('has nothing but the fields of its template sent', async () => {
+  it("with a template, only the template's fields are sent", async () => {
     const { server, send } = await byShortUrl('template=json&messagekey=text&$room=ops&method=PUT')
     await send(rich())
     const { method, text = '' } = server.requests[0] ?? {}
@@ -59,7 +59,7 @@ describe('a short URL', () => {
     })
   })
 
-  it('has no secret of it in what went wrong', async () => {
+  it('the secrets of a short URL appear in no error message', async () => {
     const { send } = await byShortUrl('@Authorization=Bearer+s3cret-token&$room=s3cret-room', { token: 'other' })
     const outcome = await send(rich())
     expect(outcome).toMatchObject({ ok: false, code: 'credentials-refused' })
@@ -68,7 +68,7 @@ describe('a short URL', () => {
 })
 
 describe('a message', () => {
-  it('arrives in the form of version 1', async () => {
+  it('a webhook message arrives in the version 1 format', async () => {
     const { manners, server, send } = await lab()
     const message = sampleMessage({
       late: 'delivered 3 h late: the channel did not answer',
@@ -86,14 +86,14 @@ describe('a message', () => {
     })
     expect(await send(rich(message))).toEqual({ ok: true })
     const golden = readFileSync(new URL('payload.golden.json', import.meta.url), 'utf8')
-    // The order too: what people read should not move about.
+    // The order of the fields is checked too, so that it stays stable for human readers.
     expect(JSON.stringify(JSON.parse(server.requests[0]?.text ?? ''), null, 2)).toBe(
       JSON.stringify(JSON.parse(golden), null, 2),
     )
     expect(manners.deliveries.get('n42-mail')?.times).toBe(1)
   })
 
-  it('has a delivery key that a receiver can know again', async () => {
+  it('a webhook message has a delivery key that lets the receiver deduplicate', async () => {
     const { manners, server, send } = await lab()
     server.mode = 'lost'
     server.modeCalls = 1
@@ -102,7 +102,7 @@ describe('a message', () => {
     expect([...manners.deliveries.values()]).toMatchObject([{ key: 'n42-mail', times: 2 }])
   })
 
-  it('is shortened where the receiver wants less', async () => {
+  it('a webhook message is shortened if the receiver rejects its size', async () => {
     const { send, manners } = await lab({ maxBodyBytes: 2000 })
     const message = sampleMessage({ alerts: [sampleAlert({ description: 'x'.repeat(5000) })] })
     expect(await send(rich(message))).toMatchObject({ code: 'too-large', advice: 'plain' })
@@ -115,7 +115,7 @@ describe('a message', () => {
     expect(await send({ message: sampleMessage({ title: 'x'.repeat(5000) }), plain: true })).toEqual({ ok: true })
   })
 
-  it('arrives whatever is in it, as it was', async () => {
+  it('arbitrary text arrives at the webhook unchanged', async () => {
     const { manners, server, send } = await lab({ maxBodyBytes: 4_000_000, signingSecret: 'k' }, () => ({
       signingSecret: new Disclosed('k'),
     }))
@@ -135,8 +135,8 @@ describe('a message', () => {
   })
 })
 
-describe('who sends it', () => {
-  it('is proved by a signature over what arrived', async () => {
+describe('authentication', () => {
+  it('the signature covers the body that the receiver gets', async () => {
     const { server, send } = await lab({}, () => ({ signingSecret: new Disclosed('s3cret') }))
     const before = Math.floor(Date.now() / 1000)
     await send(rich(sampleMessage({ title: 'über 🔥' })))
@@ -151,7 +151,7 @@ describe('who sends it', () => {
     ['s3cret', 301_000, false],
     ['s3cret', -301_000, false],
     ['s3cret', 100_000, true],
-  ])('is believed with %s and a clock that is off by %i ms: %s', async (secret, offMs, ok) => {
+  ])('a signature with %s and a clock offset of %i ms is accepted: %s', async (secret, offMs, ok) => {
     const { send } = await lab({ signingSecret: 's3cret', now: () => Date.now() + offMs }, () => ({
       signingSecret: new Disclosed(secret),
     }))
@@ -160,7 +160,7 @@ describe('who sends it', () => {
     if (!outcome.ok) expect(outcome).toMatchObject({ code: 'credentials-refused', advice: 'never' })
   })
 
-  it('is recognised by a token and by headers', async () => {
+  it('the configured token and headers are sent', async () => {
     const { server, send } = await lab({ token: 't0ken-one' }, () => ({
       token: new Disclosed('t0ken-one'),
       headers: { 'X-Tenant': 'home', 'X-Key': new Disclosed('s3cret-key') },
@@ -174,7 +174,7 @@ describe('who sends it', () => {
     })
   })
 
-  it('may stand in the address', async () => {
+  it('credentials in the URL are sent as basic authentication', async () => {
     const { server, send } = await lab({}, (url) => ({
       url: new Disclosed(`${url.replace('//', '//ada:l0vel%40ce@')}/hook`),
     }))
@@ -183,28 +183,31 @@ describe('who sends it', () => {
   })
 })
 
-describe('a receiver that does not', () => {
-  // Any 2xx is success, whatever stands in it.
-  it.each(FAULTS.filter(({ mode }) => mode !== 'garbage'))('$mode', async ({ mode, code, advice, mayHaveArrived }) => {
-    const { server, send } = await lab({}, (url) => ({
-      url: new Disclosed(`${url}/hook?key=s3cret-key`),
-      timeout: mode === 'hang' ? 200 : 20_000,
-    }))
-    server.mode = mode
-    const outcome = refusalOf(await send(rich()))
-    expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
-    expect(outcome.retryAfterMs).toBe(mode === 'ratelimit' ? 3000 : undefined)
-    expect(JSON.stringify(outcome)).not.toMatch(/s3cret|127\.0/)
-  })
+describe('receiver failures', () => {
+  // Any 2xx response is a success, regardless of its body.
+  it.each(FAULTS.filter(({ mode }) => mode !== 'garbage'))(
+    'the webhook fault $mode is classified',
+    async ({ mode, code, advice, mayHaveArrived }) => {
+      const { server, send } = await lab({}, (url) => ({
+        url: new Disclosed(`${url}/hook?key=s3cret-key`),
+        timeout: mode === 'hang' ? 200 : 20_000,
+      }))
+      server.mode = mode
+      const outcome = refusalOf(await send(rich()))
+      expect(outcome).toMatchObject({ code, advice, mayHaveArrived })
+      expect(outcome.retryAfterMs).toBe(mode === 'ratelimit' ? 3000 : undefined)
+      expect(JSON.stringify(outcome)).not.toMatch(/s3cret|127\.0/)
+    },
+  )
 
-  it('is slow', async () => {
+  it('a slow webhook response is awaited', async () => {
     const { server, send } = await lab()
     server.mode = 'slow'
     server.slowMs = 50
     expect(await send(rich())).toEqual({ ok: true })
   })
 
-  it('repeats what it was sent, and none of it is passed on', async () => {
+  it('secrets that the receiver echoes are redacted', async () => {
     const wrongToken = await lab({ token: 'other' }, () => ({ token: new Disclosed('t0ken-one') }))
     expect(await wrongToken.send(rich())).toMatchObject({ sentence: 'it answered 401: wrong token: Bearer ***' })
     const wrongPath = await lab({}, (url) => ({ url: new Disclosed(`${url}/hooks/s3cret%20key?a=b`) }))
@@ -214,7 +217,7 @@ describe('a receiver that does not', () => {
     })
   })
 
-  it('redirects, which is not followed', async () => {
+  it('a redirect from the webhook is not followed', async () => {
     const target = await lab()
     const reply = () => ({ status: 307, headers: { location: `${target.server.url}/hook` }, body: '' })
     const server = await ChannelServer.open({ name: 'redirect', reply, rateLimited: reply })
@@ -224,13 +227,13 @@ describe('a receiver that does not', () => {
     expect(target.server.requests).toEqual([])
   })
 
-  it('cannot be asked while a secret cannot be read', async () => {
+  it('nothing is sent to the webhook while a secret is unreadable', async () => {
     const { send, server } = await lab({}, () => ({ headers: { 'x-key': new Secret({ env: 'NO_SUCH_HOOK_KEY' }) } }))
     expect(await send(rich())).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(server.requests).toEqual([])
   })
 
-  it('cannot be asked with a secret that is no header', async () => {
+  it('nothing is sent if a secret is not a valid header value', async () => {
     const { send, server } = await lab({}, () => ({ token: new Disclosed('s3cret\r\nX-Evil: 1') }))
     const outcome = refusalOf(await send(rich()))
     expect(outcome).toMatchObject({ code: 'unreachable', mayHaveArrived: false })

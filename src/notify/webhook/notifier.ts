@@ -8,12 +8,12 @@ import { payloadText } from '../payload.ts'
 import { cut, plainText, titleLine } from '../wording.ts'
 import type { BodyForm, WebhookSettings } from './driver.ts'
 
-/** Shorter parts of an address are words such as `hooks`. */
+/** Shorter URL segments are ordinary words such as `hooks`, and are not redacted. */
 const MIN_OF_A_SECRET = 6
 
 /**
- * Posts each message as JSON. Any 2xx is success; a redirect is never followed. `X-Watchdog-Delivery` is the message's
- * key, the same for every try, so that a receiver that has it already can answer 2xx and do nothing.
+ * Posts each message as JSON. Any 2xx status is a success, and redirects are never followed. `X-Watchdog-Delivery`
+ * holds the message's key, which is the same for every attempt so that the receiver can deduplicate.
  */
 export class WebhookNotifier implements Notifier {
   readonly name: string
@@ -33,7 +33,7 @@ export class WebhookNotifier implements Notifier {
       const revealed = (value: string | Revealable) => {
         if (typeof value === 'string') return value
         const secret = value.reveal()
-        // Of `Bearer T0KEN` an answer may repeat the token alone.
+        // A response may echo only the token from a value such as `Bearer T0KEN`.
         secrets.push(secret, ...secret.split(' ').filter((part) => part.length >= MIN_OF_A_SECRET))
         return secret
       }
@@ -75,7 +75,9 @@ export class WebhookNotifier implements Notifier {
   }
 }
 
-/** What of an address may be secret and come back in an error page: `Cannot POST /hooks/T0KEN`. */
+/**
+ * Returns the parts of a URL that may be secret and could be echoed in an error page, as in `Cannot POST /hooks/T0KEN`.
+ */
 function partsOf(address: string): string[] {
   if (!URL.canParse(address)) return []
   const { username, password, pathname, search } = new URL(address)
@@ -86,7 +88,7 @@ function partsOf(address: string): string[] {
     .filter((part, index) => (index < 4 ? part !== '' : part.length >= MIN_OF_A_SECRET))
 }
 
-/** The text of an answer; of a page nothing, since it says nothing to anybody. */
+/** Returns an excerpt of the response body, or an empty string for an HTML page, which would be unreadable. */
 function wordsOf({ text, headers }: HttpAnswer, secrets: readonly string[]): string {
   const type = String(headers['content-type'] ?? '')
   return /html/i.test(type) || text.trimStart().startsWith('<') ? '' : fewWords(text, secrets)
@@ -95,8 +97,8 @@ function wordsOf({ text, headers }: HttpAnswer, secrets: readonly string[]): str
 const SHORT_TEXT = 2000
 
 /**
- * The body that a short URL asks for: our payload with further fields, or only what shoutrrr would send, for a receiver
- * that takes nothing else. The title stands in the message as well, since such a receiver may show nothing but that.
+ * Builds the body that a short URL specifies: the standard payload with extra fields, or only the fields that shoutrrr
+ * would send. The message text repeats the title, because such a receiver may display nothing else.
  */
 function bodyIn(
   { only, titleKey, messageKey, extra }: BodyForm,
@@ -116,9 +118,9 @@ function bodyIn(
 }
 
 /**
- * The value of `X-Watchdog-Signature`: `t=SECONDS,v1=HEX`, where HEX is the HMAC-SHA256 of `SECONDS.BODY` under the
- * secret. A receiver computes it over the bytes that it got, compares in constant time, and refuses what is older than a
- * few minutes, so that nobody can play a message back. Each try is signed again.
+ * Returns the value of `X-Watchdog-Signature`, `t=SECONDS,v1=HEX`, in which HEX is the HMAC-SHA256 of `SECONDS.BODY`. A
+ * receiver should compute it over the raw body, compare it in constant time and reject signatures older than a few
+ * minutes to prevent replays. Each attempt is signed again.
  */
 export function signatureOf(body: string, secret: string, nowMs: number): string {
   const seconds = Math.floor(nowMs / 1000)

@@ -42,7 +42,7 @@ function errorOf(outcome: Outcome<unknown>) {
 }
 
 describe('a program that works', () => {
-  test('switches off and on, and each is read back', async () => {
+  test('the program switches off and on, and each state is read back', async () => {
     write(HONEST)
     const shed = await device()
     expect(await shed.turnOff('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
@@ -50,7 +50,7 @@ describe('a program that works', () => {
     expect(readFileSync(join(dir, 'calls'), 'utf8')).toBe('off||off||status||status||on||on||status||status||')
   })
 
-  test('has its own command for each action', async () => {
+  test('each action can have its own command', async () => {
     write(`echo "$@" >> $dir/log; [ "$2" = status ] && echo "off"; exit 0`)
     const command = Object.fromEntries(
       ['status', 'off', 'on'].map((action) => [action, [script, '--outlet={outlet}', action]]),
@@ -60,7 +60,7 @@ describe('a program that works', () => {
     expect(readFileSync(join(dir, 'log'), 'utf8')).toBe('--outlet=$& 3 off\n--outlet=$& 3 status\n')
   })
 
-  test('reports watts', async () => {
+  test('the status command can report watts', async () => {
     write('echo "ON 61.5 W"')
     expect(await (await device()).read('', never)).toEqual({
       ok: true,
@@ -68,7 +68,7 @@ describe('a program that works', () => {
     })
   })
 
-  test('serves the outlets that are named, and no other', async () => {
+  test('only the configured outlets are served', async () => {
     write('echo on 1')
     const shed = await device({ outletNames: ['a', 'b'] })
     expect(await shed.readAll(never)).toMatchObject({ ok: true, value: [{ outlet: 'a' }, { outlet: 'b' }] })
@@ -80,7 +80,7 @@ describe('a program that works', () => {
     expect(errorOf(await (await device()).read('a', never)).code).toBe('no-such-outlet')
   })
 
-  test('is given the time that it takes for the status to follow', async () => {
+  test('the status is polled until it shows the new state', async () => {
     write(
       `case $1 in status) cat $dir/state;; off) (sleep 0.7; printf off > $dir/state) >/dev/null 2>&1 & ;; esac; sleep 1`,
     )
@@ -90,7 +90,7 @@ describe('a program that works', () => {
     })
   })
 
-  test('is known by what is configured, by what it prints, or by its command', async () => {
+  test("the device is identified by the configured ID, the program's output or its command", async () => {
     write(`case $1 in who) echo 'SN 42';; *) cat $dir/state;; esac`)
     const command = { status: [script, 'status'], off: [script, 'off'], on: [script, 'on'] }
     const identityOf = async (settings: Record<string, unknown>) => {
@@ -111,8 +111,8 @@ describe('a program that works', () => {
   })
 })
 
-describe('a program that does not', () => {
-  test('acknowledges, and the status stays', async () => {
+describe('a failing program', () => {
+  test('an acknowledged command fails if the status does not change', async () => {
     write('echo on')
     expect(errorOf(await (await device()).turnOff('', never))).toEqual({
       code: 'refused',
@@ -122,7 +122,7 @@ describe('a program that does not', () => {
   })
 
   test.each(['', 'maybe', 'on off', 'on\noff', 'on -5', 'on 1e999', 'on 99999999', 'only'])(
-    'prints %j as its status',
+    'the status output %j is malformed',
     async (text) => {
       write(`printf '%s' '${text}'`)
       expect(errorOf(await (await device()).read('', never))).toMatchObject({
@@ -132,7 +132,7 @@ describe('a program that does not', () => {
     },
   )
 
-  test('prints more than 64 KiB: even a valid answer is malformed', async () => {
+  test('more than 64 KiB of output is malformed, even if it starts with a valid status', async () => {
     write(`printf 'on%65534s' ''`)
     expect(await (await device()).read('', never)).toMatchObject({ value: { state: 'on' } })
     write(`printf 'on%65535s' ''`)
@@ -140,12 +140,12 @@ describe('a program that does not', () => {
     expect(errorOf(await (await device()).read('', never))).toMatchObject({ code: 'malformed-answer', sentence })
   })
 
-  test('prints garbage without end', async () => {
+  test('a flood of random output is malformed', async () => {
     write('head -c 5000000 /dev/urandom')
     expect(errorOf(await (await device()).read('', never)).code).toBe('malformed-answer')
   })
 
-  test('switches, and then cannot report its status', async () => {
+  test('a failed status after switching means that the command may have taken effect', async () => {
     write('[ $1 = status ] && exit 69; exit 0')
     expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({
       code: 'unreachable',
@@ -157,7 +157,7 @@ describe('a program that does not', () => {
     [1, 'agent-failed'],
     [69, 'unreachable'],
     [77, 'credentials-refused'],
-  ])('ends with %i', async (exitCode, code) => {
+  ])('exit code %i of the program is classified', async (exitCode, code) => {
     write(`echo 'no luck' >&2; exit ${exitCode}`)
     expect(errorOf(await (await device()).turnOn('', never))).toEqual({
       code,
@@ -166,14 +166,14 @@ describe('a program that does not', () => {
     })
   })
 
-  test('hangs, and is ended with what it started', async () => {
+  test('a hanging program is killed together with its children', async () => {
     write(`[ $1 = off ] && { printf off > $dir/state; sleep 600; }; cat $dir/state`)
     const shed = await device({ timeout: '500ms' })
     expect(errorOf(await shed.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
     expect(await shed.read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('is ended by an abort, also between looks at the status', async () => {
+  test('an abort between status polls ends the call', async () => {
     write(`[ $1 = status ] && { printf x > $dir/asked; echo on; }; exit 0`)
     const controller = new AbortController()
     const ending = (await device({ verifyWithin: '10m' })).turnOff('', controller.signal)
@@ -182,7 +182,7 @@ describe('a program that does not', () => {
     expect(errorOf(await ending)).toMatchObject({ code: 'aborted', mayHaveLanded: true })
   })
 
-  test('is ended by an abort while it runs', async () => {
+  test('an abort kills the running program', async () => {
     write(`printf x > $dir/started; sleep 600`)
     const controller = new AbortController()
     const ending = (await device()).turnOff('', controller.signal)
@@ -195,7 +195,7 @@ describe('a program that does not', () => {
     })
   })
 
-  test('is missing, or may not be run', async () => {
+  test('a missing or non-executable program is reported', async () => {
     expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({
       code: 'agent-failed',
       mayHaveLanded: false,
@@ -209,7 +209,7 @@ describe('a program that does not', () => {
 })
 
 describe('secrets', () => {
-  test('reach the program as variables, and no sentence', async () => {
+  test('secrets reach the program as variables and appear in no error message', async () => {
     writeFileSync(join(dir, 'password'), 'hunter2\n')
     write(`printf '%s' "$PASSWORD $USER_NAME" > $dir/got; echo "login $PASSWORD refused" >&2; exit 77`)
     const env = { PASSWORD: { file: join(dir, 'password') }, USER_NAME: 'admin' }
@@ -220,7 +220,7 @@ describe('secrets', () => {
     expect(readFileSync(join(dir, 'calls'), 'utf8')).not.toContain('hunter2')
   })
 
-  test('among the arguments are in no sentence, whatever the program prints', async () => {
+  test('secrets in the arguments are redacted from whatever the program prints', async () => {
     write(`echo "login $2 at $3 refused" >&2; exit 77`)
     const command = Object.fromEntries(
       ['status', 'off', 'on'].map((action) => [action, [script, '--password', 'hunter2', '10.0.0.5', action]]),
@@ -230,7 +230,7 @@ describe('secrets', () => {
     )
   })
 
-  test('that are missing keep it from being run', async () => {
+  test('a missing secret prevents the program from running', async () => {
     write(HONEST)
     const error = errorOf(await (await device({ env: { PASSWORD: { env: 'NO_SUCH_VARIABLE' } } })).turnOff('', never))
     expect(error).toMatchObject({ code: 'refused', mayHaveLanded: false })
@@ -247,13 +247,13 @@ describe('the configuration', () => {
     [{ command: ['a'], outletNames: ['1', '1'] }, 'outletNames'],
     [{ command: ['a'], env: { WATCHDOG_OUTLET: '1' } }, 'env.WATCHDOG_OUTLET'],
     [{ command: ['a'], timeout: '1ms' }, 'timeout'],
-  ])('%j is refused', (settings, path) => {
+  ])('the command device settings %j are rejected', (settings, path) => {
     const result = schema.safeParse(settings)
     expect(result.success).toBe(false)
     expect(result.error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  test('reports how long an order and its verification take at most', () => {
+  test('the command driver reports the maximum duration of a command and its verification', () => {
     expect(commandDriver.slowestCommandMs(schema.parse({ command: ['a'] }))).toBe(76_000)
   })
 })

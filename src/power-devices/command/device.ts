@@ -13,7 +13,9 @@ import { runCommand } from './run.ts'
 
 const VERIFY_PAUSE_MS = 500
 
-/** Whatever your own program can switch. Its exit code 0 is an acknowledgement; only its status is taken as success. */
+/**
+ * A power device that a user's program controls. Exit code 0 is only an acknowledgement; the status must confirm it.
+ */
 export class CommandDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'command'
@@ -25,7 +27,9 @@ export class CommandDevice implements PowerDevice {
     this.#settings = settings
   }
 
-  /** The identity that identify prints; else the configured one; else its program and a hash of the status command. */
+  /**
+   * Identifies the device by the output of `identify`, else by the configured ID, else by a hash of the status command.
+   */
   async identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
     const { command, id } = this.#settings
     const status = Array.isArray(command) ? command : command.status
@@ -89,7 +93,7 @@ export class CommandDevice implements PowerDevice {
       if (!reading.ok) return deviceFailure({ ...reading.error, mayHaveLanded: true })
       if (reading.value.state === wanted) return reading
       if (performance.now() + VERIFY_PAUSE_MS > endMs) return deviceFailure(unchanged(wanted, reading.value.state))
-      // An abort in the pause is reported by the next run, which it keeps from starting.
+      // If the signal aborts during the pause, the next run does not start and reports the abort.
       await sleep(VERIFY_PAUSE_MS, undefined, { signal }).catch(() => {})
     }
   }
@@ -115,10 +119,10 @@ function malformed(sentence: string): Outcome<never> {
   return deviceFailure({ code: 'malformed-answer', sentence, mayHaveLanded: false })
 }
 
-/** `on`, `off` or `unknown`, with the watts behind it where there is a meter: `on 61.5`, also `on 61.5 W`. */
+/** Matches `on`, `off` or `unknown`, optionally followed by the watts, as in `on 61.5` or `on 61.5 W`. */
 const STATUS = /^(on|off|unknown)(?:\s+(\d{1,6}(?:\.\d+)?)(?:\s*W)?)?$/i
 
-/** What a status command printed; undefined where that is anything but one line of the expected form. */
+/** Parses the output of a status command. Returns undefined unless it is one line in the expected format. */
 function readingOf(stdout: string, outlet: string): OutletReading | undefined {
   const match = STATUS.exec(stdout.trim())
   if (!match?.[1]) return undefined
@@ -126,7 +130,7 @@ function readingOf(stdout: string, outlet: string): OutletReading | undefined {
   return match[2] === undefined ? { outlet, state } : { outlet, state, watts: Number(match[2]) }
 }
 
-/** What an identify command printed; undefined where that is anything but one line. */
+/** Parses the output of an identify command. Returns undefined unless it is exactly one line. */
 function identityOf(stdout: string): string | undefined {
   const line = stdout.trim()
   return /^[\x20-\x7e\u00a0-\uffff]{1,200}$/.test(line) ? line : undefined

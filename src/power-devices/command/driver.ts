@@ -13,7 +13,7 @@ const argv = () =>
 
 const oneLine = () => z.string().regex(/^[^\r\n\0]+$/, 'one line of text is expected')
 
-/** The `command` part of a power device in the configuration. Labels and limits of outlets are not the driver's. */
+/** The configuration of a `command` power device. Outlet labels and limits are configured outside the driver. */
 export const schema = z.strictObject({
   command: z
     .union([argv(), z.strictObject({ status: argv(), off: argv(), on: argv(), identify: argv().optional() })], {
@@ -58,10 +58,10 @@ export const schema = z.strictObject({
 
 export type CommandSettings = z.output<typeof schema>
 
-/** For the end of a run whose time is up: SIGTERM, then SIGKILL, then its last words. */
+/** The time needed to stop a program that timed out: SIGTERM, then SIGKILL, then reading its remaining output. */
 const MARGIN_MS = 3000
 
-/** Your own program as a power device. */
+/** The power driver that runs a user's program. */
 export const commandDriver = {
   driver: 'command',
   schema,
@@ -70,7 +70,7 @@ export const commandDriver = {
     return { outlet: 'required', names: outletNames.filter((name) => typeof name === 'string') }
   },
   endpoint: ({ command }) => JSON.stringify(command),
-  // The order, the time to verify, and a last look at the status that began just before that was over.
+  // The worst case is the command, the verification period and a status check that starts just before that period ends.
   slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS) + settings.verifyWithin,
   async create(name, settings) {
     const { CommandDevice } = await import('./device.ts')

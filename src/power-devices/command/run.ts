@@ -7,16 +7,18 @@ import type { CommandSettings } from './driver.ts'
 
 export type CommandAction = 'status' | 'off' | 'on' | 'identify'
 
-/** What the program printed, once it has ended with success. */
+/** The output of a successful run, or the error. */
 export type CommandRun = { readonly stdout: string } | { readonly error: DeviceError }
 
 const MAX_OUTPUT_BYTES = 64 * 1024
 const KILL_GRACE_MS = 1000
 
-/** From sysexits.h, for scripts that use them: EX_UNAVAILABLE and EX_NOPERM. */
+/** Scripts can use the exit codes EX_UNAVAILABLE and EX_NOPERM from sysexits.h. */
 const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = { 69: 'unreachable', 77: 'credentials-refused' }
 
-/** Runs the program for one action. An order that was started may have landed, whatever came of it. */
+/**
+ * Runs the program for one action. Once an on or off command has started, it may have taken effect even if it fails.
+ */
 export async function runCommand(
   device: string,
   settings: CommandSettings,

@@ -18,7 +18,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(dir, { recursive: true, force: true }))
 
-/** An agent that keeps what it was given in `input` and sets its options as shell variables, then runs `body`. */
+/** Writes an agent that saves its input to `input`, sets its options as shell variables and then runs `body`. */
 function fakeAgent(body: string): void {
   const script = `#!/bin/sh
     dir=${dir}; state=$(cat $dir/state); plug=
@@ -52,7 +52,7 @@ function errorOf(outcome: Outcome<unknown>) {
 }
 
 describe('an agent that works', () => {
-  test('switches off and on, and each is read back', async () => {
+  test('the agent switches off and on, and each state is read back', async () => {
     fakeAgent(HONEST)
     const bmc = await device()
     expect(await bmc.read('', never)).toEqual({ ok: true, value: { outlet: '', state: 'on' } })
@@ -63,7 +63,7 @@ describe('an agent that works', () => {
     expect(actions).toEqual(['status', 'off', 'status', 'status', 'on', 'status'].map((action) => `action=${action}`))
   })
 
-  test('gets its options on standard input, and the secret nowhere else', async () => {
+  test('the agent gets its options and the secret only on standard input', async () => {
     fakeAgent(HONEST)
     await (await device({ lanplus: true, verbose: false, cipher: 3, note: ' spaced ', quoted: '"q"' })).read('7', never)
     expect(readFileSync(join(dir, 'input'), 'utf8')).toBe(
@@ -73,14 +73,14 @@ describe('an agent that works', () => {
     expect(readFileSync(join(dir, 'env'), 'utf8')).not.toContain('hunter2')
   })
 
-  test('is given the outlet by another option where it wants that', async () => {
+  test('the outlet is passed in the option that plugOption names', async () => {
     fakeAgent(HONEST)
     await (await device({ nodename: 'pve9' }, { plugOption: 'nodename' })).read('pve1', never)
     expect(readFileSync(join(dir, 'input'), 'utf8')).toMatch(/^nodename=pve1$/m)
     expect(readFileSync(join(dir, 'input'), 'utf8')).not.toContain('pve9')
   })
 
-  test('of one outlet is known by its name and address', async () => {
+  test('a single-outlet device is identified by its agent and address', async () => {
     fakeAgent(HONEST)
     expect(await (await device({ ipport: 6230 })).identify(never)).toEqual({
       ok: true,
@@ -93,19 +93,19 @@ describe('an agent that works', () => {
     })
   })
 
-  test('is known by no login and no token in its address', async () => {
+  test('the device ID contains no login or token from the address', async () => {
     fakeAgent(HONEST)
     const found = await (await device({ ip: 'https://admin:hunter2@127.0.0.1/pdu?key=hunter2' })).identify(never)
     expect(found).toMatchObject({ value: { deviceId: 'fence_fake ip=https://127.0.0.1/pdu' } })
   })
 
-  test('that prints a password which stands in the configuration as it is: it is not shown', async () => {
+  test("a password that is configured as a plain value is redacted from the agent's output", async () => {
     fakeAgent(`echo "ERROR: login with $(sed -n s/^passwd=//p $dir/input) refused" >&2; exit 3`)
     const read = await (await device({ passwd: 'open sesame' })).read('', never)
     expect(read).toMatchObject({ error: { sentence: expect.stringContaining('login with *** refused') } })
   })
 
-  test('of many outlets lists them with their state', async () => {
+  test('a multi-outlet agent lists its outlets with their states', async () => {
     fakeAgent(`case $action in list-status) printf '1,pve1,ON\\n2,nas, left,OFF\\n3,,UNKNOWN\\n';; esac`)
     expect(await (await device()).readAll(never)).toEqual({
       ok: true,
@@ -117,7 +117,7 @@ describe('an agent that works', () => {
     })
   })
 
-  test('that knows only `list` is asked that', async () => {
+  test('an agent without `list-status` is queried with `list`', async () => {
     fakeAgent(`case $action in list) printf '1,pve1\\n';; *) usage "Failed: Unrecognised action '$action'";; esac`)
     expect(await (await device()).readAll(never)).toEqual({
       ok: true,
@@ -125,7 +125,7 @@ describe('an agent that works', () => {
     })
   })
 
-  test('that cannot list and wants an outlet is identified by `monitor`', async () => {
+  test('an agent that cannot list and requires an outlet is identified by `monitor`', async () => {
     fakeAgent(`case $action in monitor) exit 0;; status) usage 'Failed: You have to enter plug number';;
       *) usage "Failed: Unrecognised action '$action'";; esac`)
     expect(await (await device()).identify(never)).toMatchObject({
@@ -145,7 +145,7 @@ describe('an agent that lists no states', () => {
     { outlet: '3', state: 'unknown' },
   ]
 
-  test('is asked for each outlet once in a check, and again in the next', async () => {
+  test('each outlet is queried once per check if the list has no states', async () => {
     fakeAgent(PDU)
     const pdu = await device()
     expect(await pdu.identify(never)).toMatchObject({ value: { outlets } })
@@ -155,7 +155,7 @@ describe('an agent that lists no states', () => {
     expect(await pdu.readAll(never)).toMatchObject({ value: [{ state: 'off' }, {}, {}] })
   })
 
-  test('and says OFF for an outlet that it does not have is not believed', async () => {
+  test('an OFF for an outlet that the agent does not list is not trusted', async () => {
     fakeAgent(PDU)
     const pdu = await device()
     await pdu.identify(never)
@@ -163,20 +163,20 @@ describe('an agent that lists no states', () => {
     expect(await pdu.read('nas', never)).toMatchObject({ value: { state: 'off' } })
   })
 
-  test('is not asked for further outlets once the device is gone', async () => {
+  test('the remaining outlets are not queried once the device is unreachable', async () => {
     fakeAgent(`[ $action = status ] && usage 'Returned 1: Timeout: No Response from 127.0.0.1:161.'; ${PDU}`)
     expect(errorOf(await (await device()).readAll(never)).code).toBe('unreachable')
     expect(runs()).toBe(2)
   })
 })
 
-describe('an agent that lies', () => {
-  test('ends with 0 and says UNKNOWN: that is not ON', async () => {
+describe('an agent with misleading results', () => {
+  test('exit code 0 with the output UNKNOWN does not count as ON', async () => {
     fakeAgent(`echo 'Status: UNKNOWN'`)
     expect(await (await device()).read('', never)).toMatchObject({ value: { state: 'unknown' } })
   })
 
-  test('reports success while the status stays', async () => {
+  test('a reported success fails if the status does not change', async () => {
     fakeAgent(`case $action in status) status;; *) echo Success;; esac`)
     expect(errorOf(await (await device()).turnOff('', never))).toEqual({
       code: 'refused',
@@ -185,7 +185,7 @@ describe('an agent that lies', () => {
     })
   })
 
-  test('switches, and then its status fails', async () => {
+  test('a failed status after switching means that the command may have taken effect', async () => {
     fakeAgent(`case $action in status) exit 4;; *) echo Success;; esac`)
     expect(errorOf(await (await device()).turnOn('', never))).toMatchObject({
       code: 'unreachable',
@@ -193,7 +193,7 @@ describe('an agent that lies', () => {
     })
   })
 
-  test('ends with 0 and says OFF', async () => {
+  test('exit code 0 with the output OFF is malformed', async () => {
     fakeAgent(`echo 'Status: OFF'`)
     expect(errorOf(await (await device()).read('', never))).toMatchObject({
       code: 'malformed-answer',
@@ -204,17 +204,17 @@ describe('an agent that lies', () => {
   test.each([
     ['Python', `echo 'usage: fence_fake [-h]' >&2; echo "fence_fake: error: unrecognized arguments: x" >&2; exit 2`],
     ['a shell', `echo "Invalid option -- x" >&2; exit 2`],
-  ])('ends with 2 over its arguments, as %s does: that is no OFF', async (_, body) => {
+  ])('exit code 2 for a usage error, as from %s, does not count as OFF', async (_, body) => {
     fakeAgent(body)
     expect(errorOf(await (await device()).read('', never))).toMatchObject({ code: 'refused', mayHaveLanded: false })
   })
 
-  test('ends with 2 without a word: that is OFF', async () => {
+  test('exit code 2 without output counts as OFF', async () => {
     fakeAgent('exit 2')
     expect(await (await device()).read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('does not know the option for the outlet, and would switch another', async () => {
+  test('an agent that ignores the outlet option is rejected, because it could switch another outlet', async () => {
     fakeAgent(`echo "WARNING:root:Parse error: Ignoring unknown option 'plug=3'" >&2; ${HONEST}`)
     expect(errorOf(await (await device()).turnOff('3', never))).toMatchObject({
       code: 'refused',
@@ -236,13 +236,13 @@ describe('an agent that fails', () => {
     [1, 'Failed: Unable to obtain correct plug status or plug is not available', 'agent-failed', true],
     [1, "Failed: You have to enter fence address\nERROR: Please use '-h' for usage", 'refused', false],
     [99, 'something else', 'agent-failed', true],
-  ])('exit code %i and "%s" are %s', async (exitCode, message, code, mayHaveLanded) => {
+  ])('exit code %i with the output "%s" is classified as %s', async (exitCode, message, code, mayHaveLanded) => {
     fakeAgent(`printf '%s\\n' "2026-01-02 03:04:05,678 ERROR: ${message}" >&2; exit ${exitCode}`)
     expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({ code, mayHaveLanded })
     expect(errorOf(await (await device()).read('', never))).toMatchObject({ code, mayHaveLanded: false })
   })
 
-  test('is quoted with the line that matters', async () => {
+  test('an agent error quotes the relevant line', async () => {
     fakeAgent(`echo "x.py:5: DeprecationWarning: 'pipes' is deprecated" >&2; echo '  from pipes import quote' >&2
       usage 'Failed: You have to enter fence address'`)
     expect(errorOf(await (await device()).read('', never)).sentence).toBe(
@@ -250,7 +250,7 @@ describe('an agent that fails', () => {
     )
   })
 
-  test('and prints the secret, in whatever spelling: it is not shown', async () => {
+  test('a secret that the agent prints is redacted in every encoding', async () => {
     fakeAgent(
       `printf "ERROR: Unable to run ipmitool -P %s and %s\\n" "$(password)" "$(printf %s "$(password)" | base64 -w0)" >&2; exit 1`,
     )
@@ -258,17 +258,17 @@ describe('an agent that fails', () => {
     expect(sentence).toBe('fence_fake (status) failed with exit code 1: Unable to run ipmitool -P *** and ***')
   })
 
-  test('and repeats an option that it does not know: its value is not shown', async () => {
+  test('the value of an unknown option that the agent echoes is removed', async () => {
     fakeAgent(`echo "ERROR: Parse error: Ignoring unknown option 'pasword=typed-in-clear'" >&2; exit 1`)
     expect(errorOf(await (await device()).read('', never)).sentence).not.toContain('typed-in-clear')
   })
 
-  test('prints more than 256 KiB: the rest is ignored', async () => {
+  test('agent output beyond 256 KiB is ignored', async () => {
     fakeAgent(`echo 1,first,ON; printf '%262000s\\n' ''; echo 2,within,ON; printf '%200s\\n' ''; echo 3,beyond,ON`)
     expect(await (await device()).readAll(never)).toMatchObject({ value: [{ alias: 'first' }, { alias: 'within' }] })
   })
 
-  test('prints garbage without end', async () => {
+  test('a flood of random agent output yields a short error message', async () => {
     fakeAgent(`head -c 3000000 /dev/urandom >&2; printf '\\033[2J' ; exit 1`)
     const { code, sentence } = errorOf(await (await device()).read('', never))
     expect(code).toBe('agent-failed')
@@ -277,14 +277,14 @@ describe('an agent that fails', () => {
     expect(sentence).not.toMatch(/[\u0000-\u001f]/)
   })
 
-  test('hangs: it is ended, and its order may have landed', async () => {
+  test('a hanging agent is killed, and its command may have taken effect', async () => {
     fakeAgent(`case $action in off) printf off > $dir/state; sleep 600;; *) status;; esac`)
     const bmc = await device({}, { timeout: '1s' })
     expect(errorOf(await bmc.turnOff('', never))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
     expect(await bmc.read('', never)).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('is ended by an abort', async () => {
+  test('an abort kills the running agent', async () => {
     fakeAgent(`case $action in off) printf x > $dir/started; sleep 600;; esac`)
     const controller = new AbortController()
     const ending = (await device()).turnOff('', controller.signal)
@@ -294,7 +294,7 @@ describe('an agent that fails', () => {
     expect(errorOf(await (await device()).turnOff('', AbortSignal.abort()))).toMatchObject({ mayHaveLanded: false })
   })
 
-  test('is not installed: the package is named', async () => {
+  test('the error for a missing agent names its package', async () => {
     const missing = await fenceDriver.create('bmc', schema.parse({ agent: 'fence_apc_snmp_x' }))
     expect(errorOf(await missing.turnOff('1', never))).toEqual({
       code: 'agent-failed',
@@ -304,7 +304,7 @@ describe('an agent that fails', () => {
     })
   })
 
-  test('may not be run', async () => {
+  test('a non-executable agent fails without having switched anything', async () => {
     fakeAgent(HONEST)
     chmodSync(agent, 0o644)
     expect(errorOf(await (await device()).turnOff('', never))).toMatchObject({
@@ -313,7 +313,7 @@ describe('an agent that fails', () => {
     })
   })
 
-  test('has no secret to be given', async () => {
+  test('the agent is not run if its secret is missing', async () => {
     fakeAgent(HONEST)
     rmSync(join(dir, 'password'))
     const error = errorOf(await (await device()).turnOff('', never))
@@ -321,7 +321,7 @@ describe('an agent that fails', () => {
     expect(error.sentence).toContain(`${dir}/password cannot be read (ENOENT)`)
   })
 
-  test('has a secret of two lines, which would be a second option', async () => {
+  test('a secret with two lines is rejected, because it would inject an option', async () => {
     fakeAgent(HONEST)
     writeFileSync(join(dir, 'password'), 'hunter2\naction=reboot\n')
     expect(errorOf(await (await device()).turnOff('', never)).sentence).toBe(
@@ -340,13 +340,13 @@ describe('the configuration', () => {
     [{ agent: 'fence_x', options: { 'a=b': '1' } }, 'options.a=b'],
     [{ agent: 'fence_x', timeout: '10ms' }, 'timeout'],
     [{ agent: 'fence_x', plug: '1' }, ''],
-  ])('%o is refused', (settings, path) => {
+  ])('the fence settings %o are rejected', (settings, path) => {
     const result = schema.safeParse(settings)
     expect(result.success).toBe(false)
     expect(result.error?.issues[0]?.path.join('.')).toBe(path)
   })
 
-  test('reports how long an order and its verification take at most', () => {
+  test('the fence driver reports the maximum duration of a command and its verification', () => {
     expect(fenceDriver.slowestCommandMs(schema.parse({ agent: 'fence_ipmilan' }))).toBeGreaterThan(120_000)
   })
 })

@@ -16,28 +16,28 @@ import { type AgentRun, agentError, outletsOf, stateOf, unknownOptions } from '.
 
 const MAX_OUTPUT_BYTES = 256 * 1024
 const KILL_GRACE_MS = 1000
-/** How long `identify` may ask outlets for their states one by one. A power cycle or a person is waiting for it. */
+/** The time limit for querying outlets one by one in `identify`. A power cycle or a user is waiting for the result. */
 const IDENTIFY_STATES_WITHIN_MS = 8000
-/** A check calls `readAll` right after `identify`. Within this time, the outlets are not asked a second time. */
+/** A check calls `readAll` right after `identify`. Within this time, the outlets are not queried a second time. */
 const SAME_CHECK_WITHIN_MS = 1000
 
-/** After these failures it is pointless to ask for the next outlet. */
+/** These failures affect the whole device, so the remaining outlets are not queried. */
 const OF_WHOLE_DEVICE: readonly DeviceErrorCode[] = ['unreachable', 'timeout', 'credentials-refused', 'aborted']
 
-/** The options by which agents learn what they talk to, and which of it. */
+/** The agent options that select the device and the outlet. */
 const ADDRESS_OPTIONS = ['ip', 'ipaddr', 'address', 'hostname', 'devices', 'device', 'ipport', 'port', 'plug'] as const
 
 /**
- * Any power device that a ClusterLabs fence agent can switch. OFF and ON are an order and a verification by `status`
- * each; `reboot` is never used, because it answers success even where turning on again failed.
+ * A power device that a ClusterLabs fence agent controls. Each OFF and ON is verified with `status`. The `reboot`
+ * action is never used, because it reports success even if turning the power back on failed.
  */
 export class FenceDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'fence'
   readonly #settings: FenceSettings
-  /** The most recent list of an agent that lists no states. Empty for other agents. */
+  /** The most recent outlet list from an agent that lists no states. It is empty for other agents. */
   #stateless: readonly OutletReading[] = []
-  /** The states that `identify` has just asked for. Any further run of the agent discards them. */
+  /** The states that `identify` has just read. Any further run of the agent discards them. */
   #identified: { readonly outlets: readonly OutletReading[]; readonly atMs: number } | undefined
 
   constructor(name: string, settings: FenceSettings) {
@@ -46,8 +46,8 @@ export class FenceDevice implements PowerDevice {
   }
 
   /**
-   * Agents report no device id. The agent and the address that it is pointed at stand for one: so a changed address is
-   * noticed, but not another device behind the same address.
+   * Identifies the device by its agent and address, because agents report no device ID. A changed address is therefore
+   * detected, but a different device at the same address is not.
    */
   async identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>> {
     const { agent, options } = this.#settings
@@ -59,7 +59,7 @@ export class FenceDevice implements PowerDevice {
     const found = await this.#readOutlets(IDENTIFY_STATES_WITHIN_MS, signal)
     if (found.ok) this.#identified = { outlets: found.value, atMs: performance.now() }
     else {
-      // An agent that cannot list, and whose status wants an outlet, still shows by `monitor` whether the device is there.
+      // If the agent cannot list outlets and `status` requires one, `monitor` still shows whether the device responds.
       if (found.error.code !== 'refused') return found
       const monitor = await this.#run('monitor', '', signal)
       if ('error' in monitor) return deviceFailure(monitor.error)
@@ -79,7 +79,10 @@ export class FenceDevice implements PowerDevice {
       : this.#readOutlets(timeout, signal)
   }
 
-  /** By `list-status` or `list`; a device of one outlet (a BMC) by `status`, its outlet being the empty string. */
+  /**
+   * Reads all outlets with `list-status` or `list`. A single-outlet device such as a BMC is read with `status`, and its
+   * outlet name is empty.
+   */
   async #readOutlets(statesWithinMs: number, signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>> {
     this.#stateless = []
     for (const action of ['list-status', 'list'] as const) {
@@ -87,7 +90,7 @@ export class FenceDevice implements PowerDevice {
       if ('error' in run) return deviceFailure(run.error)
       if (!succeeded(run)) {
         const error = agentError(run)
-        // Older agents do not know `list-status`, some not even `list`.
+        // Older agents do not support `list-status`, and some do not support `list` either.
         if (error.code === 'refused') continue
         return deviceFailure(error)
       }
@@ -102,9 +105,9 @@ export class FenceDevice implements PowerDevice {
   }
 
   /**
-   * The agents for SNMP PDUs and NETIO list every outlet as UNKNOWN, and give its state only to `status`. This asks for
-   * the outlets that follow `known`, one at a time, since some devices allow only one session. Outlets that are not
-   * reached within `withinMs` are left out, and the caller reads the one that it needs.
+   * Queries the outlets after `known` with `status`, because the agents for SNMP PDUs and NETIO list every outlet as
+   * UNKNOWN. It queries one at a time, since some devices allow only one session. Outlets that are not reached within
+   * `withinMs` are omitted, and the caller reads the one that it needs.
    */
   async #askEach(
     known: readonly OutletReading[],
@@ -149,7 +152,7 @@ export class FenceDevice implements PowerDevice {
     return Promise.resolve()
   }
 
-  /** Runs the agent's `on` or `off`, for a caller that reads back by itself. */
+  /** Runs the agent's `on` or `off` action without verification. The caller must read the state back. */
   async send(wanted: 'on' | 'off', outlet: string, signal: AbortSignal): Promise<Outcome<void>> {
     const run = await this.#run(wanted, outlet, signal)
     if ('error' in run) return deviceFailure(run.error)
@@ -187,7 +190,7 @@ export class FenceDevice implements PowerDevice {
       killGraceMs: KILL_GRACE_MS,
       maxOutputBytes: MAX_OUTPUT_BYTES,
       signal,
-      // Agents live in sbin, which an ordinary user's PATH lacks.
+      // Agents are installed in sbin, which is not in an ordinary user's PATH.
       env: { PATH: [process.env.PATH ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':') },
     })
     const switches = action === 'on' || action === 'off'
@@ -199,7 +202,10 @@ export class FenceDevice implements PowerDevice {
   }
 }
 
-/** `fence_apc_snmp` reports every answer but "on" as OFF, including the "no such instance" of SNMP v2c and v3. */
+/**
+ * Reports whether a numbered outlet is missing from the list. `fence_apc_snmp` reports any value other than "on" as
+ * OFF, including the "no such instance" of SNMP v2c and v3.
+ */
 function isMissingNumber(outlet: string, listed: readonly OutletReading[]): boolean {
   const isNumber = (text: string) => /^\d+$/.test(text)
   const isAnotherNumber = (each: OutletReading) => isNumber(each.outlet) && Number(each.outlet) !== Number(outlet)

@@ -6,7 +6,7 @@ import { secretInClear } from './secret-in-clear.ts'
 const ONE_LINE = /^[^\r\n\0]*$/
 const OPTION_NAME = /^[a-z][a-z0-9_-]*$/i
 
-/** The `fence` part of a power device in the configuration. Labels and limits of outlets are not the driver's. */
+/** The configuration of a `fence` power device. Outlet labels and limits are configured outside the driver. */
 export const schema = z.strictObject({
   agent: z
     .string()
@@ -47,16 +47,18 @@ export const schema = z.strictObject({
 
 export type FenceSettings = z.output<typeof schema>
 
-/** For the end of a run whose time is up: SIGTERM, then SIGKILL, then its last words. */
+/** The time needed to stop an agent that timed out: SIGTERM, then SIGKILL, then reading its remaining output. */
 const MARGIN_MS = 3000
 
-/** Any ClusterLabs fence agent: about 80 kinds of BMC, power strip, hypervisor and cloud. */
+/**
+ * The power driver for ClusterLabs fence agents, which cover about 80 kinds of BMC, power strip, hypervisor and cloud.
+ */
 export const fenceDriver = {
   driver: 'fence',
   schema,
-  // A BMC is one switch, a strip has plugs: only the agent knows which it is.
+  // The outlet is optional because only the agent knows whether the device is a BMC or a strip with several plugs.
   addressing: () => ({ outlet: 'optional' }),
-  // Agents call the address of their device `ip`, older ones `ipaddr`.
+  // The address option is called `ip`, or `ipaddr` in older agents.
   endpoint: ({ agent, options }) => `${agent} ${options.ip ?? options.ipaddr ?? ''}`.trim(),
   secretInClear,
   slowestCommandMs: (settings) => 2 * (settings.timeout + MARGIN_MS),

@@ -4,15 +4,15 @@ import type { FenceSettings } from './driver.ts'
 
 export type AgentAction = 'on' | 'off' | 'status' | 'monitor' | 'list' | 'list-status'
 
-/** Options that hold a secret, also where it stands in the configuration as it is. */
+/** Matches the options that are treated as secrets even if the configuration gives them as plain values. */
 export const SECRET_OPTION = /pass|secret|token|community|api.?key/i
 
-/** What is written to an agent's standard input, and the secret values in it, none of which may ever be shown. */
+/** The text for an agent's standard input, and the secret values in it that must be redacted from any output. */
 export type AgentInput = { readonly text: string; readonly secrets: readonly string[] }
 
 /**
- * `key=value` lines, as fence agents read them (ClusterLabs FenceAgentAPI.md). A secret is read now, at its use. Answers
- * `problem` where a secret is missing or cannot be written as one line.
+ * Builds the `key=value` lines that fence agents read (ClusterLabs FenceAgentAPI.md). Secrets are read on each call.
+ * Returns `problem` if a secret is missing or a value does not fit on one line.
  */
 export function agentInput(
   settings: FenceSettings,
@@ -38,7 +38,7 @@ export function agentInput(
 }
 
 function reveal(option: FenceSettings['options'][string]): string | { readonly problem: string } {
-  // Agents take a flag such as lanplus as 1 or 0; some compare with exactly these.
+  // A flag such as lanplus is sent as 1 or 0, because some agents accept only those values.
   if (typeof option === 'boolean') return option ? '1' : '0'
   if (!(option instanceof Secret)) return String(option)
   try {
@@ -49,7 +49,9 @@ function reveal(option: FenceSettings['options'][string]): string | { readonly p
   }
 }
 
-/** The agents' library trims lines and takes one pair of double quotes off a value: what would suffer is put in a pair. */
+/**
+ * Quotes a value that the agents' library would otherwise alter. It trims lines and strips one pair of double quotes.
+ */
 function quoted(value: string): string {
   return value !== value.trim() || /^".*"$/.test(value) ? `"${value}"` : value
 }

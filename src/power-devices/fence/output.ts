@@ -6,8 +6,8 @@ import type { ChildOutcome } from '../../process/run-child.ts'
 const MAX_OUTLETS = 1024
 
 /**
- * What `status` said: exit code 0 is ON, 2 is OFF. But 2 is also how programs refuse their arguments, and a false OFF
- * would pass for a verified one: with words that speak against it, it is no answer (undefined).
+ * Interprets the result of `status`: exit code 0 means ON and 2 means OFF. Programs also exit with 2 on a usage error,
+ * and a false OFF would count as verified, so this returns undefined if the output contradicts the exit code.
  */
 export function stateOf(outcome: ChildOutcome): OutletReading['state'] | undefined {
   if (outcome.end.kind !== 'exited' || outcome.timedOut || outcome.aborted) return undefined
@@ -20,7 +20,10 @@ export function stateOf(outcome: ChildOutcome): OutletReading['state'] | undefin
   return /usage|error|invalid|unknown|unrecognized|traceback|not found|fail/i.test(words) ? undefined : 'off'
 }
 
-/** The lines of `list` (`outlet,alias`) and `list-status` (`outlet,alias,ON`). Empty where the agent has no outlets. */
+/**
+ * Parses the output of `list` (`outlet,alias`) or `list-status` (`outlet,alias,ON`). It is empty if there are no
+ * outlets.
+ */
 export function outletsOf(stdout: string): OutletReading[] {
   const readings: OutletReading[] = []
   for (const line of stdout.split('\n').slice(0, MAX_OUTLETS)) {
@@ -37,16 +40,16 @@ export function outletsOf(stdout: string): OutletReading[] {
 }
 
 export type AgentRun = {
-  /** As configured: a name or a full path. */
+  /** The configured name or full path of the agent. */
   readonly agent: string
   readonly action: string
   readonly outcome: ChildOutcome
   readonly secrets: readonly string[]
-  /** Whether it was ordered to switch: only then can anything have landed. */
+  /** Whether the action switches power. Only such an action can have taken effect despite a failure. */
   readonly switches: boolean
 }
 
-/** Exit codes of the agents' library (fencing.py) and of ClusterLabs' API. 2 is OFF for `status` and handled there. */
+/** The exit codes of fencing.py and the ClusterLabs API. For `status`, 2 means OFF and is handled separately. */
 const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
   2: 'refused',
   3: 'credentials-refused',
@@ -61,10 +64,10 @@ const BY_EXIT_CODE: Readonly<Record<number, DeviceErrorCode>> = {
   12: 'no-such-outlet',
 }
 
-/** Most agents end with 1 whatever went wrong: their own message says more. */
+/** Most agents exit with 1 for any error, so the error is classified by their message. */
 const BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCode; readonly hint?: string }[] = [
   { says: /have to set login password|correct privileges/i, code: 'credentials-refused' },
-  // The SNMP agents pass on the words of Net-SNMP, followed by the call to read the help.
+  // The SNMP agents print Net-SNMP's error, followed by the usage hint.
   {
     says: /Returned \d+: .*(?:Timeout|Unknown host)/,
     code: 'unreachable',
@@ -97,11 +100,11 @@ const BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCo
   },
 ]
 
-/** Said of the options, before the agent speaks to the device. */
+/** Matches option errors, which an agent reports before it contacts the device. */
 const BEFORE_CONTACT =
   /^usage:|Unrecognised action|You have to (?:enter|set|use)|value you have entered|not found or not accessible/im
 
-/** Why a run did not succeed. */
+/** Converts a failed agent run to a device error. */
 export function agentError(run: AgentRun): DeviceError {
   const { end } = run.outcome
   const what = `${basename(run.agent)} (${run.action})`
@@ -135,11 +138,13 @@ function missingSentence(agent: string, end: { readonly code: string; readonly s
   return `${agent} is not installed: it comes with the Debian package fence-agents, in newer releases with ${own}`
 }
 
-/** Lines that say nothing of the cause: Python's own warnings with the line of code below them, and the call to read the help. */
+/**
+ * Matches lines that do not explain a failure: Python warnings, the source line that follows them, and the usage hint.
+ */
 const NOISE = /DeprecationWarning|SyntaxWarning|^\s*from \w+ import |Please use '-h' for usage/
 const PREFIX = /^(?:\d{4}-\d\d-\d\d \d\d:\d\d:\d\d[,.]\d+ )?(?:(?:ERROR|WARNING|CRITICAL|INFO):\s*)?(?:root:)?\s*/
 
-/** What an agent said of its failure: the last error, else the last line of anything. Holds no secret. */
+/** Returns the agent's last error line, or else its last line of output, with secrets redacted. */
 function agentWords(outcome: ChildOutcome, secrets: readonly string[]): string {
   return lastWords(outcome, secrets, (lines) => {
     const relevant = lines.filter((line) => !NOISE.test(line))
@@ -148,12 +153,14 @@ function agentWords(outcome: ChildOutcome, secrets: readonly string[]): string {
   })
 }
 
-/** An option that the agent does not know is repeated with its value, which may be a mistyped password's. */
+/**
+ * Removes the value that the agent echoes for an unknown option, because it may be a password under a mistyped name.
+ */
 function withoutOptionValue(line: string): string {
   return line.replace(/(Ignoring unknown option '[^=']*)=.*/, "$1'")
 }
 
-/** The options that the agent said it does not know. */
+/** Returns the options that the agent reported as unknown. */
 export function unknownOptions(stderr: string): string[] {
   return [...stderr.matchAll(/Ignoring unknown option '([^=']*)/g)].map(([, name]) => name as string)
 }

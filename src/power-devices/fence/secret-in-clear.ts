@@ -3,7 +3,9 @@ import type { SecretInClear } from '../../ports/power-device.ts'
 
 type Options = Readonly<Record<string, unknown>>
 
-/** How fence agents speak with a device by default (ClusterLabs/fence-agents 4.17, agents/ and lib/fencing.py.py). */
+/**
+ * The fence agents, grouped by their default protocol (agents/ and lib/fencing.py.py in ClusterLabs/fence-agents 4.17).
+ */
 const TELNET = words('apc bladecenter brocade drac5 hds_cb hpblade ilo_mp raritan_px3 rsa rsb wti')
 const TELNET_ONLY = words('cdu drac netio raritan sanbox2')
 const HTTP = words('cisco_ucs nutanix_ahv ovm rhevm shelly_gen2 skalar vmware_rest vmware_soap vmware_vcloud')
@@ -21,7 +23,7 @@ export function secretInClear({ agent, options }: { agent: string; options: Opti
   return way && { to, ...way }
 }
 
-/** How a secret of an agent goes where others can read it, and what to do; undefined where it does not. */
+/** Returns how the agent sends its secret unencrypted and how to fix that, or undefined if the secret is protected. */
 function fencePlain(agent: string, options: Options): { readonly how: string; readonly remedy: string } | undefined {
   const name = agent.slice(agent.lastIndexOf('/') + 1).replace(/\.py$/, '')
   const given = new Map(Object.entries(options).map(([key, value]) => [key.replaceAll('-', '_'), String(value)]))

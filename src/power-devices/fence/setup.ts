@@ -45,7 +45,7 @@ export const setup: DeviceSetup<FenceSettings> = {
     }
     return { ok: true, value: [{ key: 'options', value: options }] }
   },
-  /** `identify` leaves out the outlets of a large PDU that it has no time for. */
+  /** Reads all outlets after `identify`, which omits those of a large PDU when it runs out of time. */
   async inspect(settings) {
     const device = new FenceDevice('pdu', settings)
     const { signal } = new AbortController()

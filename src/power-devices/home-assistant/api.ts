@@ -5,7 +5,8 @@ import { httpRequest } from '../http-request.ts'
 import type { Call } from '../verified-device.ts'
 import type { HomeAssistantSettings } from './driver.ts'
 
-// Source: homeassistant/components/api/__init__.py of home-assistant/core, commit 01fae90.
+// The settings for Home Assistant's REST API (homeassistant/components/api/__init__.py in home-assistant/core,
+// 01fae90).
 
 export type Hub = Pick<HomeAssistantSettings, 'url' | 'token' | 'tls' | 'timeout'>
 
@@ -20,7 +21,7 @@ export const entityState = z.object({
 
 export type EntityState = z.output<typeof entityState>
 
-/** A GET, or with a `body` a POST. */
+/** Sends a GET request, or a POST request if `body` is given. */
 export function request(
   { url, token, tls, timeout: timeoutMs }: Hub,
   path: string,
@@ -37,14 +38,14 @@ export function request(
 
 const WATTS_BY_UNIT = new Map<unknown, number>(Object.entries({ W: 1, kW: 1000, mW: 0.001 }))
 
-/** Undefined where the sensor is unavailable or measures something else. */
+/** Returns the sensor's value in watts, or undefined if it is unavailable or does not measure power. */
 export function wattsOf(sensor: EntityState | undefined): number | undefined {
   const factor = WATTS_BY_UNIT.get(sensor?.attributes.unit_of_measurement)
   if (sensor === undefined || factor === undefined || !/^\d{1,9}(?:\.\d+)?$/.test(sensor.state)) return undefined
   return Number(sensor.state) * factor
 }
 
-/** With `assumed_state` Home Assistant shows the last command, not what the device does. */
+/** Returns the state of a switch. An `assumed_state` counts as unknown, because it only reflects the last command. */
 export function switchStateOf({ state, attributes }: EntityState): 'on' | 'off' | 'unknown' {
   return attributes.assumed_state !== true && (state === 'on' || state === 'off') ? state : 'unknown'
 }

@@ -13,10 +13,10 @@ import {
 import { type EntityState, entityState, request, switchStateOf, TOKEN_REFUSED, wattsOf } from './api.ts'
 import type { HomeAssistantSettings } from './driver.ts'
 
-/** The first new value may have been on its way before the command. */
+/** Two reports are needed, because the first new value may have been sent before the command. */
 const REPORTS_THAT_CONFIRM = 2
 const MIN_LOAD_WATTS = 1
-/** A running host's draw varies. Below this a sensor may show one value for ever, so nothing waits for it to change. */
+/** The draw of a running host fluctuates. Below this value a sensor may never change, so no change is expected. */
 const MIN_RUNNING_WATTS = 10
 
 const changedStates = z.array(z.unknown())
@@ -31,16 +31,19 @@ export function createHomeAssistant(name: string, settings: HomeAssistantSetting
 }
 
 /**
- * Home Assistant answers from memory. `update_entity` makes it ask the device where the integration can, but it succeeds
- * when that fails, and for an integration that only listens (MQTT) it rewrites the old state with a new `last_reported`
- * (`async_update_ha_state`). Only a change shows that the device has spoken. So after a command, the state from before it
- * is unknown until the switch changes, or its power sensor keeps reporting values that agree with it.
+ * Controls a switch through Home Assistant, which serves cached states. `update_entity` makes it poll the device if the
+ * integration supports that, but the call succeeds even if the poll fails. For a push-only integration (MQTT), it just
+ * rewrites the old state with a new `last_reported` (`async_update_ha_state`). Only a changed value proves that the
+ * device has reported. After a command, the state is therefore unknown until the switch changes or its power sensor
+ * repeatedly reports values that agree with it.
  */
 class HomeAssistantProtocol implements DeviceProtocol {
   readonly #settings: HomeAssistantSettings
   #last: EntityState | undefined
   #watts: number | undefined
-  /** Whether this process has seen a change. Until then, an earlier one may have sent an OFF that was never reported. */
+  /**
+   * Whether this process has seen any value change. Until then, an OFF from an earlier process may still be unreported.
+   */
   #hasHeard = false
   #doubt: { readonly shown: EntityState; reports: number } | undefined
 
@@ -59,7 +62,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     if (shown.value.state === 'unavailable') return failed('unreachable', `${entity} is unavailable in Home Assistant`)
     const deviceId = await this.#deviceId(call)
     if (!deviceId.ok) return deviceId
-    // A missing sensor must not stand in the way of an ON.
+    // A missing sensor must not prevent an ON.
     const measured = powerSensor === undefined ? undefined : await this.#state(powerSensor, call)
     const sensor = measured?.ok ? measured.value : undefined
     this.#observe(shown.value, wattsOf(sensor))
@@ -72,7 +75,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
   }
 
   async switch({ state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
-    // A service ignores entities of another domain, and still reports success.
+    // The service must be in the entity's domain, because it ignores other entities and still reports success.
     const [domain] = this.#settings.entity.split('.')
     const sent = await this.#service(`${domain}/turn_${state}`, call)
     if (this.#last !== undefined && (sent.ok || sent.error.mayHaveLanded)) {
@@ -83,7 +86,10 @@ class HomeAssistantProtocol implements DeviceProtocol {
     return sent.ok ? DONE : sent
   }
 
-  /** Values count, not timestamps: after a restart Home Assistant shows retained values with new ones. */
+  /**
+   * Tracks changes by value, not by timestamp, because Home Assistant gives retained values new timestamps after a
+   * restart.
+   */
   #observe(shown: EntityState, watts: number | undefined): void {
     if (switchStateOf(shown) === 'unknown') return
     const hasSwitched = this.#last !== undefined && this.#last.state !== shown.state
@@ -94,7 +100,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const doubt = this.#doubt
     if (doubt === undefined) return
     if (isNewValue && shown.state === (watts >= MIN_LOAD_WATTS ? 'on' : 'off')) doubt.reports += 1
-    // Without a sensor, reloading the integration is the only way for a person to end the doubt.
+    // Without a sensor, reloading the integration is the only way for an operator to confirm the state.
     const isReloaded = this.#watts === undefined && shown.last_changed !== doubt.shown.last_changed
     if (hasSwitched || isReloaded || doubt.reports >= REPORTS_THAT_CONFIRM) this.#doubt = undefined
   }
@@ -110,7 +116,10 @@ class HomeAssistantProtocol implements DeviceProtocol {
     return jsonOf(answer, entityState, call, TOKEN_REFUSED)
   }
 
-  /** The REST API reaches the device registry through templates alone. An entity without a device stands for itself. */
+  /**
+   * Returns the ID of the entity's device, or the entity ID if it has none. Only a template can read the device
+   * registry.
+   */
   async #deviceId(call: Call): Promise<Outcome<string>> {
     const { entity, pinDevice } = this.#settings
     if (!pinDevice) return { ok: true, value: entity }

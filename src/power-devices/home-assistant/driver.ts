@@ -34,7 +34,7 @@ const schema = z.strictObject({
 
 export type HomeAssistantSettings = z.output<typeof schema>
 
-/** One switch entity of Home Assistant, by its REST API. */
+/** The power driver for one Home Assistant switch entity, using the REST API. */
 export const homeAssistantDriver = {
   driver: 'home-assistant',
   schema,

@@ -7,7 +7,7 @@ import { type EntityState, entityState, type Hub, request, switchStateOf, TOKEN_
 
 const USUAL_PORT = 8123
 const MAX_STATES_BYTES = 32 * 1024 * 1024
-/** What integrations append to the ID of a switch for its power sensor. */
+/** The suffixes that integrations append to a switch's ID to name its power sensor. */
 const SENSOR_SUFFIXES = ['power', 'current_consumption', 'active_power', 'energy_power']
 
 export const setup: DeviceSetup<Hub> = {
@@ -48,7 +48,7 @@ export const setup: DeviceSetup<Hub> = {
     }),
 }
 
-/** Hue and some Zigbee integrations list plugs as lights. A light that has colors is a lamp. */
+/** Hue and some Zigbee integrations list plugs as lights. A light that supports colours is assumed to be a lamp. */
 function mayBePlug({ entity_id, attributes }: EntityState): boolean {
   if (!/^light\.\w+$/.test(entity_id)) return /^switch\.\w+$/.test(entity_id)
   return [attributes.supported_color_modes ?? []].flat().every((mode) => mode === 'onoff' || mode === 'brightness')

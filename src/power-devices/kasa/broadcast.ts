@@ -11,13 +11,13 @@ import { DISCOVERY_PORT_V2, PROBE_V2 } from './wake.ts'
 const HEADER_BYTES_V2 = 16
 
 export type BroadcastOptions = {
-  /** Source address, which also chooses the interface. */
+  /** The source address, which also selects the interface. */
   readonly bindAddress?: string | undefined
-  /** Where to ask: a broadcast address, or the address of one device. */
+  /** The destination, which is a broadcast address or the address of one device. */
   readonly broadcastAddress: string
-  /** UDP port of the legacy discovery. */
+  /** The UDP port of the legacy discovery protocol. */
   readonly port?: number
-  /** UDP port of the newer discovery, which devices that speak KLAP alone answer. */
+  /** The UDP port of the newer discovery protocol, which KLAP-only devices respond to. */
   readonly portV2?: number
   readonly waitMs: number
   readonly signal?: AbortSignal
@@ -26,15 +26,17 @@ export type BroadcastOptions = {
 export type FoundKasa = {
   readonly address: string
   readonly model: string
-  /** Missing where only the newer discovery answered: it has neither. Its `device_id` is a hash, another value. */
+  /**
+   * Only legacy discovery reports the alias and device ID. The `device_id` of the newer protocol is an unrelated hash.
+   */
   readonly alias?: string
   readonly deviceId?: string
   readonly via: 'legacy' | 'v2'
-  /** TCP port for HTTP, as the newer discovery reports it. */
+  /** The HTTP port that the newer discovery protocol reports. */
   readonly port?: number
-  /** The encryption that the newer discovery reports, such as `KLAP`. */
+  /** The encryption scheme that the newer discovery protocol reports, such as `KLAP`. */
   readonly protocol?: string
-  /** Why it cannot be used as a power device. */
+  /** The reason why the device cannot be used as a power device. */
   readonly unusable?: string
 }
 
@@ -43,7 +45,7 @@ const text = z.string().transform(tame).optional().catch(undefined)
 const sysinfo = z.looseObject({ model: z.string(), deviceId: text, alias: text, type: text, mic_type: text })
 
 const legacyAnswer = z.looseObject({
-  // Cameras nest it once more.
+  // Cameras nest the system information one level deeper.
   system: z.looseObject({ get_sysinfo: sysinfo.or(z.object({ system: sysinfo }).transform(({ system }) => system)) }),
 })
 
@@ -57,7 +59,7 @@ const answerV2 = z.looseObject({
   result: z.looseObject({ device_type: z.string(), device_model: text, mgt_encrypt_schm: scheme.catch({}) }),
 })
 
-/** Reads an answer of the legacy discovery: get_sysinfo, obfuscated. Undefined for anything else. */
+/** Parses a legacy discovery response, which is an obfuscated get_sysinfo. Returns undefined for any other datagram. */
 export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKasa | undefined {
   const info = legacyAnswer.safeParse(parseJsonObject(xorDecrypt(datagram))).data?.system.get_sysinfo
   if (info === undefined) return undefined
@@ -73,7 +75,10 @@ export function readLegacyAnswer(datagram: Uint8Array, address: string): FoundKa
   }
 }
 
-/** Reads an answer of the newer discovery, which every kind of TP-Link device gives. Undefined for anything else. */
+/**
+ * Parses a newer discovery response, which every kind of TP-Link device sends. Returns undefined for any other
+ * datagram.
+ */
 export function readAnswerV2(datagram: Buffer, address: string): FoundKasa | undefined {
   const result = answerV2.safeParse(parseJsonObject(datagram.subarray(HEADER_BYTES_V2).toString('utf8'))).data?.result
   if (result === undefined) return undefined
@@ -87,14 +92,14 @@ function whyUnspoken({ encrypt_type: protocol, is_support_https: https }: z.outp
   return `its protocol (${protocol}${https === true ? ' over TLS' : ''}) is not supported: ${WAY_OUT}`
 }
 
-/** What two answers of one device say together; the legacy one says more. */
+/** Merges two responses from one device. The legacy response has more detail and takes precedence. */
 function merge(before: FoundKasa | undefined, now: FoundKasa): FoundKasa {
   return now.via === 'legacy' ? { ...before, ...now } : { ...now, ...before }
 }
 
 /**
- * Asks the local network for Kasa devices, both ways, and answers who replied within `waitMs`, by address. A device
- * that answers both ways is listed once.
+ * Searches the local network with both discovery protocols and returns the Kasa devices that respond within `waitMs`.
+ * Each address is listed once.
  */
 export function broadcastDiscover(options: BroadcastOptions): Promise<Outcome<readonly FoundKasa[]>> {
   const { broadcastAddress: address, port = 9999, portV2 = DISCOVERY_PORT_V2 } = options

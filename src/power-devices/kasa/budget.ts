@@ -1,7 +1,7 @@
-/** The usual limits of clients of these devices. */
+/** These retry limits match those of other Kasa clients. */
 export const MAX_TRIES = 3
 export const BACKOFF_AFTER_TIMEOUT_MS = 1000
 
-/** Looking, switching and reading back, each with all its tries: no call lasts longer. */
+/** Returns the maximum duration of a call: reading, switching and reading back, each with all its retries. */
 export const callBudgetMs = (settings: { readonly timeout: number }): number =>
   3 * (MAX_TRIES * settings.timeout + (MAX_TRIES - 1) * BACKOFF_AFTER_TIMEOUT_MS)

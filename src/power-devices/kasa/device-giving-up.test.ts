@@ -4,15 +4,15 @@ import { connect, deviceBench, failure, signal } from './testing/device-bench.ts
 
 const bench = deviceBench()
 
-describe('giving up', () => {
-  test('is not listened for once a call has ended', async () => {
+describe('cancellation', () => {
+  test('the abort listener is removed when a call ends', async () => {
     const controller = new AbortController()
     await connect(bench).turnOff('0', controller.signal)
     await connect(bench, { transport: 'legacy' }).turnOff('0', controller.signal)
     expect(getEventListeners(controller.signal, 'abort')).toEqual([])
   })
 
-  test('before anything', async () => {
+  test('a call that is aborted in advance sends nothing', async () => {
     expect(failure(await connect(bench).turnOff('0', AbortSignal.abort()))).toMatchObject({
       code: 'aborted',
       mayHaveLanded: false,
@@ -20,7 +20,7 @@ describe('giving up', () => {
     expect(bench.device.paths).toEqual([])
   })
 
-  test('in the middle of a look: nothing landed', async () => {
+  test('an abort during a reading has switched nothing', async () => {
     const controller = new AbortController()
     bench.device.always('request', 'no-reply')
     bench.device.answer = () => {
@@ -34,7 +34,7 @@ describe('giving up', () => {
     expect(getEventListeners(controller.signal, 'abort')).toEqual([])
   })
 
-  test('in the middle of an OFF: it may have landed', async () => {
+  test('an abort during an OFF means that it may have taken effect', async () => {
     const controller = new AbortController()
     bench.device.script('request', 'ok', 'no-reply')
     bench.device.answer = (message) => {
@@ -47,7 +47,7 @@ describe('giving up', () => {
     })
   })
 
-  test('between two tries', async () => {
+  test('an abort between two attempts ends the call', async () => {
     const controller = new AbortController()
     bench.device.always('handshake1', 'hang-up')
     bench.atPause = () => controller.abort()
@@ -55,7 +55,7 @@ describe('giving up', () => {
     expect(bench.slept).toEqual([250])
   })
 
-  test('while another question is in flight does not wait for it, nor hold up the next', async () => {
+  test('an aborted call neither waits for the request in flight nor blocks the next one', async () => {
     const client = connect(bench)
     const first = new AbortController()
     const arrived = Promise.withResolvers<void>()
@@ -76,7 +76,7 @@ describe('giving up', () => {
     expect(await third).toMatchObject({ ok: true })
   })
 
-  test('closing ends what is in flight', async () => {
+  test('closing the device aborts the calls in flight', async () => {
     bench.device.always('request', 'no-reply')
     const client = connect(bench)
     const stuck = client.identify(signal())
@@ -89,7 +89,7 @@ describe('giving up', () => {
 describe('the timer inside the device', () => {
   type Rules = Map<string, number>
 
-  /** One rule an outlet, as the real ones. */
+  /** Like a real device, the fake holds one rule per outlet. */
   function withTimers(rules: Rules, more: { lists?: boolean; forgets?: boolean } = {}): void {
     bench.device.answer = (message) => {
       const { context, count_down: asked } = message as Record<string, Record<string, unknown> | undefined>
@@ -110,17 +110,20 @@ describe('the timer inside the device', () => {
     }
   }
 
-  test.each([true, false])('is armed and disarmed, one child at a time (rules can be listed: %s)', async (lists) => {
-    const rules: Rules = new Map([[`${bench.device.deviceId}01`, 5]])
-    withTimers(rules, { lists })
-    const client = connect(bench)
-    expect(await client.arm('1', 660, signal())).toEqual({ ok: true, value: undefined })
-    expect(rules).toEqual(new Map([[`${bench.device.deviceId}01`, 660]]))
-    expect(await client.disarm('1', signal())).toEqual({ ok: true, value: undefined })
-    expect(rules.size).toBe(0)
-  })
+  test.each([true, false])(
+    'the timer is armed and disarmed for one child at a time (rules can be listed: %s)',
+    async (lists) => {
+      const rules: Rules = new Map([[`${bench.device.deviceId}01`, 5]])
+      withTimers(rules, { lists })
+      const client = connect(bench)
+      expect(await client.arm('1', 660, signal())).toEqual({ ok: true, value: undefined })
+      expect(rules).toEqual(new Map([[`${bench.device.deviceId}01`, 660]]))
+      expect(await client.disarm('1', signal())).toEqual({ ok: true, value: undefined })
+      expect(rules.size).toBe(0)
+    },
+  )
 
-  test('a rule whose answer was lost does not stand in its own way', async () => {
+  test('a rule whose response was lost does not block the retry', async () => {
     const rules: Rules = new Map()
     withTimers(rules)
     bench.device.script('request', 'ok', 'ok', 'hang-up')
@@ -128,7 +131,7 @@ describe('the timer inside the device', () => {
     expect(rules.size).toBe(1)
   })
 
-  test('a table that stays full is a refusal', async () => {
+  test('arming fails if the rule table stays full', async () => {
     bench.device.answer = (message) =>
       message.count_down === undefined
         ? undefined
@@ -138,12 +141,12 @@ describe('the timer inside the device', () => {
     expect(error.sentence).toContain('table is full')
   })
 
-  test('that is acknowledged but not there is no timer', async () => {
+  test('arming fails if the rule is acknowledged but not listed', async () => {
     withTimers(new Map(), { forgets: true })
     expect(failure(await connect(bench).arm('1', 660, signal())).code).toBe('refused')
   })
 
-  test('firmware without timers', async () => {
+  test('firmware without timers reports them as not supported', async () => {
     const client = connect(bench)
     expect(failure(await client.arm('1', 660, signal()))).toMatchObject({ code: 'not-supported', mayHaveLanded: false })
     expect(failure(await client.disarm('1', signal()))).toMatchObject({ code: 'not-supported', mayHaveLanded: false })

@@ -12,7 +12,7 @@ import {
 const bench = deviceBench()
 
 describe('sessions', () => {
-  test('that die after every request', async () => {
+  test('a device that drops its session after every request still works', async () => {
     bench.device.always('request', 'ends-session')
     const client = connect(bench)
     expect(await client.turnOff('2', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
@@ -22,7 +22,7 @@ describe('sessions', () => {
     expect(withoutContext(bench)).toEqual([])
   })
 
-  test('are left before the device drops them', async () => {
+  test('a session is renewed before the device expires it', async () => {
     bench.device.cookieTimeout = 86_400
     const client = connect(bench)
     await client.identify(signal())
@@ -42,7 +42,7 @@ describe('sessions', () => {
     expect(bench.device.handshakes).toBe(2)
   })
 
-  test('403 to every new session ends after the tries', async () => {
+  test('a 403 in every new session fails after the last attempt', async () => {
     bench.device.always('request', { status: 403 })
     const error = failure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'refused', mayHaveLanded: false })
@@ -50,7 +50,7 @@ describe('sessions', () => {
   })
 
   test.each(['garbage', 'hang-up', 'cut', 'flood', 'wrong-signature', 'not-json'] as const)(
-    'a reply that is bad (%s) is asked for again in a new session',
+    'a bad reply (%s) is retried in a new session',
     async (deed) => {
       bench.device.script('request', 'ok', deed)
       expect(await connect(bench).turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
@@ -67,21 +67,24 @@ describe('sessions', () => {
     ['not-json', 'malformed-answer'],
     [{ status: 403 }, 'refused'],
     [{ status: 500 }, 'malformed-answer'],
-  ] as const)('bad replies (%j) to every OFF are %s, and it may have landed', async (deed, code) => {
-    const client = connect(bench)
-    await client.identify(signal())
-    bench.device.always('request', deed)
-    const error = failure(await client.turnOff('1', signal()))
-    expect(error).toMatchObject({ code, mayHaveLanded: true })
-  })
+  ] as const)(
+    'bad replies (%j) to every OFF are reported as %s, and the OFF may have taken effect',
+    async (deed, code) => {
+      const client = connect(bench)
+      await client.identify(signal())
+      bench.device.always('request', deed)
+      const error = failure(await client.turnOff('1', signal()))
+      expect(error).toMatchObject({ code, mayHaveLanded: true })
+    },
+  )
 
-  test('a doubled reply is one reply', async () => {
+  test('a duplicated reply counts as one reply', async () => {
     bench.device.always('request', 'doubled')
     expect(await connect(bench).turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     expect(bench.slept).toEqual([])
   })
 
-  test('a doubtful try is not forgotten when the next one is refused', async () => {
+  test('an attempt with an unknown outcome is remembered when the next one is rejected', async () => {
     bench.device.script('request', 'ok', 'hang-up')
     let asked = 0
     bench.device.answer = (message) => {
@@ -93,8 +96,8 @@ describe('sessions', () => {
   })
 })
 
-describe('slow answers', () => {
-  test('to an OFF: three tries, a second apart, and it may have landed', async () => {
+describe('timeouts', () => {
+  test('an unanswered OFF is tried three times, a second apart, and may have taken effect', async () => {
     bench.device.script('request', 'ok', 'no-reply', 'no-reply', 'no-reply')
     const error = failure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
@@ -103,19 +106,19 @@ describe('slow answers', () => {
     expect(bench.device.states[1]).toBe(0)
   })
 
-  test('to a look: nothing landed', async () => {
+  test('a timeout while reading has switched nothing', async () => {
     bench.device.always('request', 'no-reply')
     const error = failure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })
     expect(relayMessages(bench)).toEqual([])
   })
 
-  test('to a handshake', async () => {
+  test('an unanswered handshake is a timeout', async () => {
     bench.device.always('handshake1', 'no-reply')
     expect(failure(await connect(bench, { timeout: 400 }).identify(signal()))).toMatchObject({ code: 'timeout' })
   })
 
-  test('once, then accepted', async () => {
+  test('an OFF succeeds after a single timeout', async () => {
     bench.device.script('request', 'ok', 'no-reply')
     expect(await connect(bench, { timeout: 400 }).turnOff('1', signal())).toMatchObject({
       ok: true,
@@ -131,7 +134,7 @@ describe('credentials', () => {
     expect(bench.slept).toEqual([1000, 2000, 4000])
   })
 
-  test('wrong ones are reported after handshakes that were spaced', async () => {
+  test('wrong credentials are reported only after several spaced handshakes', async () => {
     bench.device.credentials = { username: 'other@example.com', password: 'other' }
     const error = failure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'credentials-refused', mayHaveLanded: false })
@@ -140,7 +143,7 @@ describe('credentials', () => {
     expect(bench.device.handshakes).toBe(4)
   })
 
-  test('a throttled handshake in the middle of an OFF keeps its doubt', async () => {
+  test('a throttled handshake during an OFF keeps the outcome unknown', async () => {
     bench.device.script('request', 'ok', 'hang-up')
     bench.device.script('handshake1', 'ok', 'mismatch', 'mismatch', 'mismatch', 'mismatch')
     const error = failure(await connect(bench).turnOff('0', signal()))
@@ -163,8 +166,8 @@ describe('credentials', () => {
   })
 })
 
-describe('which protocol it speaks', () => {
-  test('flips to legacy and back without a word', async () => {
+describe('protocol detection', () => {
+  test('the client follows a device that switches to legacy and back', async () => {
     const client = connect(bench)
     expect(await client.identify(signal())).toMatchObject({ value: { transport: 'klap-v2' } })
     await bench.device.closeKlap()
@@ -180,7 +183,7 @@ describe('which protocol it speaks', () => {
   })
 
   test.each(['garbage', 'hang-up', 'mismatch', { status: 400 }, { status: 404 }] as const)(
-    'a KLAP port that no longer answers as it should (%j) gives way to legacy',
+    'the client falls back to legacy if the KLAP port misbehaves (%j)',
     async (deed) => {
       bench.device.always('handshake1', deed)
       await bench.device.openLegacy()
@@ -188,7 +191,7 @@ describe('which protocol it speaks', () => {
     },
   )
 
-  test('what worked is asked first the next time', async () => {
+  test('the transport that worked is tried first next time', async () => {
     bench.device.always('handshake1', { status: 400 })
     await bench.device.openLegacy()
     const client = connect(bench)
@@ -196,14 +199,14 @@ describe('which protocol it speaks', () => {
     expect(bench.device.handshakes).toBe(1)
   })
 
-  test('a session that fails is no reason to speak legacy', async () => {
+  test('a failed session does not cause a fallback to legacy', async () => {
     await bench.device.openLegacy()
     bench.device.script('request', 'ok', 'hang-up', 'garbage')
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
     expect(bench.device.legacyAsked).toBe(0)
   })
 
-  test('a KLAP port that is not responding gives way to legacy at the next try', async () => {
+  test('the client tries legacy on the next attempt if the KLAP port does not respond', async () => {
     bench.device.always('handshake1', 'no-reply')
     await bench.device.openLegacy()
     expect(await connect(bench, { timeout: 400 }).identify(signal())).toMatchObject({
@@ -211,18 +214,15 @@ describe('which protocol it speaks', () => {
     })
   })
 
-  test.each(['garbage', 'hang-up', 'cut', 'not-json'] as const)(
-    'a bad legacy answer (%s) is asked for again',
-    async (deed) => {
-      await bench.device.openLegacy()
-      bench.device.script('legacy', 'ok', deed)
-      const client = connect(bench, { transport: 'legacy' })
-      expect(await client.turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
-      expect(bench.slept).toEqual([250])
-    },
-  )
+  test.each(['garbage', 'hang-up', 'cut', 'not-json'] as const)('a bad legacy reply (%s) is retried', async (deed) => {
+    await bench.device.openLegacy()
+    bench.device.script('legacy', 'ok', deed)
+    const client = connect(bench, { transport: 'legacy' })
+    expect(await client.turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
+    expect(bench.slept).toEqual([250])
+  })
 
-  test('a doubled legacy answer is one answer', async () => {
+  test('a duplicated legacy reply counts as one reply', async () => {
     await bench.device.openLegacy()
     bench.device.always('legacy', 'doubled')
     expect(await connect(bench, { transport: 'legacy' }).turnOff('0', signal())).toMatchObject({
@@ -230,21 +230,21 @@ describe('which protocol it speaks', () => {
     })
   })
 
-  test('a legacy OFF without an answer may have landed', async () => {
+  test('an unanswered legacy OFF may have taken effect', async () => {
     await bench.device.openLegacy()
     bench.device.script('legacy', 'ok', 'no-reply', 'no-reply', 'no-reply')
     const error = failure(await connect(bench, { transport: 'legacy', timeout: 400 }).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
   })
 
-  test('the one that is configured is the only one tried', async () => {
+  test('only the configured transport is tried', async () => {
     await bench.device.openLegacy()
     await bench.device.closeKlap()
     expect(failure(await connect(bench, { transport: 'klap' }).identify(signal())).code).toBe('unreachable')
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true })
   })
 
-  test('nothing there: both ports are named', async () => {
+  test('the error for an unreachable device names both ports', async () => {
     await bench.device.closeKlap()
     const error = failure(await connect(bench).turnOff('0', signal()))
     expect(error).toMatchObject({ code: 'unreachable', mayHaveLanded: false })

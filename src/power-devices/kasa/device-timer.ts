@@ -1,17 +1,17 @@
 import type { Dialect, QueryFailure, Target } from './dialects/dialect.ts'
 import type { QueryLine } from './query.ts'
 
-/** The countdown of one outlet. */
+/** The handle for one outlet's countdown timer. */
 export type Countdown = { readonly line: QueryLine; readonly timers: Dialect['timers']; readonly target: Target }
 
 type Done = { readonly ok: true } | QueryFailure
 
 const done: Done = { ok: true }
 
-/** Whether the device itself answered, in whatever way: then the next question has a meaning. */
+/** Reports whether the device responded, even with an error. Only then is it worth sending the next request. */
 const answered = (result: Done): boolean => result.ok || result.errorCode !== undefined
 
-/** Empties the table, then adds the rule. */
+/** Deletes all countdown rules and then adds the new one. */
 async function replaceRule({ line, timers, target }: Countdown, seconds: number, signal: AbortSignal): Promise<Done> {
   const cleared = await line.ask(timers.clear(target), signal)
   if (!answered(cleared) || (!cleared.ok && cleared.code === 'not-supported')) return cleared as Done
@@ -19,8 +19,8 @@ async function replaceRule({ line, timers, target }: Countdown, seconds: number,
 }
 
 /**
- * Whether the rule is there as it should be. Firmware that cannot list its rules is taken at its word; one that lists
- * the opposite of what it acknowledged is not.
+ * Verifies that the rule exists or is absent, as wanted. If the firmware cannot list its rules, its acknowledgement is
+ * trusted.
  */
 async function verify({ line, timers, target }: Countdown, wanted: boolean, signal: AbortSignal): Promise<Done> {
   const listed = await line.ask(timers.list(target), signal)
@@ -37,8 +37,8 @@ async function verify({ line, timers, target }: Countdown, wanted: boolean, sign
 }
 
 /**
- * Arms the device's own countdown (one rule an outlet) to turn the outlet on after `seconds`. A table
- * that is full all the same is emptied once more: the answer to the first rule may have been lost.
+ * Arms the device's countdown to turn the outlet on after `seconds`. An outlet holds one rule. If the rule table is
+ * still full, it is cleared again, because the first attempt may have added the rule and lost the response.
  */
 export async function armTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<Done> {
   let added = await replaceRule(countdown, seconds, signal)
@@ -52,7 +52,9 @@ export async function disarmTimer(countdown: Countdown, signal: AbortSignal): Pr
   return cleared.ok ? verify(countdown, false, signal) : cleared
 }
 
-/** Arms the countdown again if it no longer runs: an OFF has been reported to cancel it (KP115, firmware 1.0.20). */
+/**
+ * Arms the countdown again if it is no longer running. An OFF has been reported to cancel it (KP115, firmware 1.0.20).
+ */
 export async function keepTimer(countdown: Countdown, seconds: number, signal: AbortSignal): Promise<Done> {
   const listed = await countdown.line.ask(countdown.timers.list(countdown.target), signal)
   return listed.ok && countdown.timers.turnsOn(listed.value) === false ? armTimer(countdown, seconds, signal) : listed

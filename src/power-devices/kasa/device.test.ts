@@ -4,7 +4,7 @@ import { connect, deviceBench, failure, relayMessages, signal, withoutContext } 
 const bench = deviceBench()
 
 describe('reading', () => {
-  test('identifies a strip', async () => {
+  test('identify describes a strip', async () => {
     const outcome = await connect(bench).identify(signal())
     expect(outcome).toMatchObject({
       ok: true,
@@ -28,13 +28,13 @@ describe('reading', () => {
     { username: 'kasa@tp-link.net', password: 'kasaSetup' },
     { username: 'test@tp-link.net', password: 'test' },
     { username: '', password: '' },
-  ])('a device that went back to the account "$username"', async (credentials) => {
+  ])('a device that reverted to the default account "$username" is accessible', async (credentials) => {
     bench.device.credentials = credentials
     expect(await connect(bench).identify(signal())).toMatchObject({ ok: true })
     expect(bench.device.handshakes).toBe(1)
   })
 
-  test('all outlets, one meter question a child', async () => {
+  test('reading all outlets sends one meter request per child', async () => {
     bench.device.states[2] = 0
     const outcome = await connect(bench).readAll(signal())
     expect(outcome.ok && outcome.value.map(({ outlet, state, watts }) => `${outlet} ${state} ${watts}`)).toEqual([
@@ -50,7 +50,7 @@ describe('reading', () => {
     expect(bench.device.cookies.at(-1)).toMatch(/^TP_SESSIONID=[0-9A-F]+$/)
   })
 
-  test('one outlet, by number alone', async () => {
+  test('an outlet is addressed only by its number', async () => {
     const client = connect(bench)
     expect(await client.read('5', signal())).toMatchObject({ value: { outlet: '5', alias: 'socket 5', watts: 6 } })
     for (const outlet of ['6', '-1', 'socket 5', '05', '']) {
@@ -58,7 +58,7 @@ describe('reading', () => {
     }
   })
 
-  test('a meter that fails for one child leaves out the watts of that one', async () => {
+  test('a failing meter omits the watts of only that outlet', async () => {
     bench.device.answer = (message) =>
       JSON.stringify(message).includes(`${bench.device.deviceId}01"]},"emeter"`)
         ? { emeter: { get_realtime: { err_code: -14, err_msg: 'entry not exist' } } }
@@ -67,21 +67,21 @@ describe('reading', () => {
     expect(outcome.ok && outcome.value.map(({ watts }) => watts)).toEqual([1, undefined, 3, 4, 5, 6])
   })
 
-  test('a device without a meter is asked for none', async () => {
+  test('a device without a meter gets no meter requests', async () => {
     bench.device.sysinfo = () => ({ ...bench.device.stripSysinfo(), feature: 'TIM' })
     const outcome = await connect(bench).readAll(signal())
     expect(outcome.ok && outcome.value[0]).toEqual({ outlet: '0', state: 'on', alias: 'socket 0' })
     expect(bench.device.asked).toHaveLength(1)
   })
 
-  test('a meter that is not supported is asked for once', async () => {
+  test('an unsupported meter is requested only once', async () => {
     bench.device.answer = (message) =>
       message.emeter === undefined ? undefined : { emeter: { err_code: -1, err_msg: 'module not support' } }
     expect(await connect(bench).readAll(signal())).toMatchObject({ ok: true })
     expect(bench.device.asked).toHaveLength(2)
   })
 
-  test('an answer that makes no sense is reported as such', async () => {
+  test('a nonsensical reply is reported as malformed', async () => {
     bench.device.sysinfo = () => ({ model: 'HS300(US)' })
     const error = failure(await connect(bench).readAll(signal()))
     expect(error).toMatchObject({ code: 'malformed-answer', mayHaveLanded: false })
@@ -90,7 +90,7 @@ describe('reading', () => {
 })
 
 describe('switching', () => {
-  test('turns one child off and on and answers what it reads back', async () => {
+  test('switching one child off and on returns the state that is read back', async () => {
     const client = connect(bench)
     expect(await client.turnOff('3', signal())).toMatchObject({ ok: true, value: { outlet: '3', state: 'off' } })
     expect(bench.device.states).toEqual([1, 1, 1, 0, 1, 1])
@@ -101,7 +101,7 @@ describe('switching', () => {
     )
   })
 
-  test('with two-digit ids, the full id goes out', async () => {
+  test('a command uses the full child ID even if the device reports two digits', async () => {
     bench.device.sysinfo = () => ({
       ...bench.device.stripSysinfo(),
       children: bench.device.states.map((state, index) => ({ id: `0${index}`, state })),
@@ -110,7 +110,7 @@ describe('switching', () => {
     expect(relayMessages(bench)[0]?.context).toEqual({ child_ids: [`${bench.device.deviceId}01`] })
   })
 
-  test('an acknowledgement that was a lie is seen in what is read back', async () => {
+  test('a false acknowledgement shows in the state that is read back', async () => {
     bench.device.answer = (message) =>
       JSON.stringify(message).includes('set_relay_state') ? { system: { set_relay_state: { err_code: 0 } } } : undefined
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'on' } })
@@ -120,7 +120,7 @@ describe('switching', () => {
     [-14, 'entry not exist', 'no-such-outlet'],
     [-1, 'module not support', 'not-supported'],
     [-3, 'invalid argument', 'refused'],
-  ])('the error %i (%s) is %s, and nothing landed', async (errorCode, words, code) => {
+  ])('the error %i (%s) is reported as %s, and nothing was switched', async (errorCode, words, code) => {
     bench.device.answer = (message) =>
       JSON.stringify(message).includes('set_relay_state')
         ? { system: { set_relay_state: { err_code: errorCode, err_msg: words } } }
@@ -130,7 +130,7 @@ describe('switching', () => {
     expect(error.sentence).toContain(words)
   })
 
-  test('a device that vanishes after acknowledging leaves a doubt', async () => {
+  test('a device that disappears after acknowledging leaves the outcome unknown', async () => {
     bench.device.answer = (message) => {
       if (!JSON.stringify(message).includes('set_relay_state')) return undefined
       bench.device.always('request', 'hang-up')
@@ -141,7 +141,7 @@ describe('switching', () => {
     expect(error).toMatchObject({ code: 'unreachable', mayHaveLanded: true })
   })
 
-  test('another device that answers the reading back is reported', async () => {
+  test('a different device responding to the read-back is reported', async () => {
     let seen = 0
     bench.device.sysinfo = () => {
       seen += 1
@@ -153,7 +153,7 @@ describe('switching', () => {
     })
   })
 
-  test('questions go out one at a time', async () => {
+  test('requests are sent one at a time', async () => {
     let inFlight = 0
     let most = 0
     bench.device.answer = () => {
@@ -182,7 +182,7 @@ describe('a plug', () => {
     relay_state: bench.device.states[0],
   })
 
-  test('is outlet 0', async () => {
+  test('a plug is switched as outlet 0', async () => {
     bench.device.sysinfo = plug
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({
       ok: true,
@@ -192,13 +192,13 @@ describe('a plug', () => {
     expect(failure(await connect(bench).turnOff('1', signal())).code).toBe('no-such-outlet')
   })
 
-  test('works with sessions that die after each request', async () => {
+  test('a plug works with sessions that end after each request', async () => {
     bench.device.sysinfo = plug
     bench.device.always('request', 'ends-session')
     expect(await connect(bench).turnOff('0', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('that has become a strip between two tries is never ordered to switch without context', async () => {
+  test('a plug that is replaced by a strip between attempts never gets a command without a context', async () => {
     bench.device.sysinfo = plug
     bench.device.script('request', 'ok', { status: 403 })
     bench.device.answer = (message) => {
@@ -214,14 +214,14 @@ describe('a plug', () => {
     expect(bench.device.states).toEqual([0, 1, 1, 1, 1, 1])
   })
 
-  test('whose handshake fits once and not the next time is not reported to have other credentials', async () => {
+  test('a single handshake mismatch on a plug is not reported as wrong credentials', async () => {
     bench.device.sysinfo = plug
     bench.device.always('request', 'ends-session')
     bench.device.script('handshake1', 'ok', 'ok', 'mismatch', 'ok', 'mismatch')
     expect(failure(await connect(bench).turnOff('0', signal()))).toMatchObject({ code: 'refused', mayHaveLanded: true })
   })
 
-  test('that does not answer leaves a doubt, after as many looks as tries', async () => {
+  test('an unresponsive plug is identified before each attempt and leaves the outcome unknown', async () => {
     bench.device.sysinfo = plug
     bench.device.script('request', 'ok', 'hang-up', 'ok', 'hang-up', 'ok', 'hang-up')
     expect(failure(await connect(bench).turnOff('0', signal()))).toMatchObject({

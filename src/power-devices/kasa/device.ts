@@ -24,7 +24,7 @@ import { SessionTransport } from './transports/session.ts'
 import { tpapHandshake } from './transports/tpap/session.ts'
 import { wake } from './wake.ts'
 
-/** For so long an OFF may go to the child that the last look found, so that it leaves at once. */
+/** For this long, an OFF may use the child ID from the last reading, so that it can be sent immediately. */
 const SEEN_FRESH_MS = 60_000
 
 function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[] {
@@ -40,7 +40,7 @@ function transportsOf(settings: KasaSettings, runtime: KasaRuntime): Transport[]
 
 type Found = { readonly info: Seen; readonly outlet: Outlet }
 
-/** The outlet by its number, counted from 0; its alias is not a name that a person could not change by accident. */
+/** Finds an outlet by its zero-based number. Aliases are not used, because a user could change one by accident. */
 function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
   const found = info.outlets.find((candidate) => candidate.outlet === outlet)
   if (found !== undefined) return { ok: true, value: found }
@@ -49,7 +49,9 @@ function findOutlet(info: Sysinfo, outlet: string): Result<Outlet> {
   return failed('no-such-outlet', `it has no such outlet: the ${info.model} has ${has}`, false)
 }
 
-/** A Kasa or Tapo strip or plug. Between calls it keeps its session, the transport that last worked, and its last look. */
+/**
+ * A Kasa or Tapo strip or plug. Between calls it keeps its session, the last working transport and the last reading.
+ */
 export class KasaDevice implements PowerDevice {
   readonly name: string
   readonly driver = 'kasa'
@@ -59,9 +61,11 @@ export class KasaDevice implements PowerDevice {
   readonly #line: QueryLine
   readonly #closing = new AbortController()
   readonly #reader: Reader
-  /** The timers that were armed and have not been seen running since their outlet went off. */
+  /** The timers that were armed but have not been confirmed as running since their outlet was turned off. */
   readonly #armed = new Map<string, { readonly deviceId: string; readonly dueMonoMs: number }>()
-  /** Who answered the last `identify`, which the core has compared with its pin. No other device is switched. */
+  /**
+   * The device ID from the last `identify`, which the core has checked against its pin. No other device is switched.
+   */
   #deviceId: string | undefined
   #seen: { readonly info: Seen; readonly atMonoMs: number } | undefined
 
@@ -135,7 +139,7 @@ export class KasaDevice implements PowerDevice {
       const armed = await armTimer(this.#countdown(found.value), seconds, within)
       const dueMonoMs = this.#runtime.monoMs() + seconds * 1000
       if (armed.ok) this.#armed.set(outlet, { deviceId: found.value.info.deviceId, dueMonoMs })
-      // What comes next is the OFF.
+      // The OFF follows next, so the session is prepared now.
       await this.#line.makeReady(within)
       return armed.ok ? { ok: true, value: undefined } : armed
     })
@@ -151,13 +155,13 @@ export class KasaDevice implements PowerDevice {
     })
   }
 
-  /** Ends calls in flight as `aborted`. */
+  /** Aborts all calls that are in flight. */
   async close(): Promise<void> {
     this.#closing.abort()
     this.#line.forget()
   }
 
-  /** Runs one call within its budget and turns its failure into a sentence that names the device and the deed. */
+  /** Runs one call within its time budget, and adds the device and the operation to the message of any failure. */
   async #call<T>(
     deed: string,
     signal: AbortSignal,
@@ -195,7 +199,9 @@ export class KasaDevice implements PowerDevice {
     return { line: this.#line, timers: info.dialect.timers, target: outlet.target }
   }
 
-  /** Makes sure that the timer of an outlet has survived its OFF. Best effort, and it delays the caller by one timeout at most. */
+  /**
+   * Rearms an outlet's timer if the OFF cancelled it. This is best effort and delays the caller by at most one timeout.
+   */
   async #keepTimer(found: Found, signal: AbortSignal): Promise<void> {
     const { outlet, state } = found.outlet
     const armed = this.#armed.get(outlet)
@@ -211,15 +217,18 @@ export class KasaDevice implements PowerDevice {
     const after = await this.#find(outlet, signal)
     if (!after.ok) return failed(after.code, `it acknowledged, but reading back failed: ${after.what}`, true)
     await this.#keepTimer(after.value, signal)
-    // Without watts: a meter lags behind its relay, and would make the answer late.
+    // The meter is not read, because it lags behind the relay and would delay the result.
     return { ok: true, value: readingOf(after.value.outlet) }
   }
 
-  /** No OFF leaves once `withinMs` is over, and what has left and was not answered by then is taken back. */
+  /**
+   * Sends an OFF only within `withinMs`. If there is no response by then, the connection is reset to discard the
+   * request.
+   */
   async #switchOff(outlet: string, withinMs: number, signal: AbortSignal): Promise<Result<unknown>> {
     const endMonoMs = this.#runtime.monoMs() + withinMs
     const deadline = startDeadline(withinMs, [signal])
-    // The clock is asked, too: a process that stood still goes on before its timers do.
+    // The clock is checked too, because a process that was suspended can resume before its timers fire.
     const mayLeave = () => this.#runtime.monoMs() < endMonoMs
     const seen = this.#lastSeen()
     const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, seen).finally(() => deadline.end())
@@ -237,11 +246,10 @@ export class KasaDevice implements PowerDevice {
   }
 
   /**
-   * Sends the command to an outlet of the device as it is found now. A plug has no id to put into the command, so the
-   * device is looked at again before each try: in its place may be a strip by then, all of which would be switched.
-   * The second try begins with a handshake, for firmware that drops each session after one request.
-   *
-   * The child of a strip may be known from the look before (`seen`): its id is refused by any other device.
+   * Sends a switch command. A command to a plug contains no ID, so the device is identified before each attempt.
+   * Otherwise a strip that took over the address would switch all its outlets. Retries to a plug start with a
+   * handshake, for firmware that drops the session after each request. A strip's child ID may come from an earlier
+   * reading (`seen`), because any other device would reject it.
    */
   async #switch(
     outlet: string,
@@ -281,12 +289,12 @@ export class KasaDevice implements PowerDevice {
   }
 }
 
-/** A signal of one call: aborts with any of its sources, or when the call's time is up. */
+/** The abort signal of one call. It fires when any source signal aborts or the call times out. */
 export type Deadline = {
   readonly signal: AbortSignal
-  /** Whether the time was up before anyone gave up. */
+  /** Reports whether the timeout expired before any source signal aborted. */
   expired(): boolean
-  /** Ends the call: no timer and no listener stays behind. */
+  /** Releases the timer and the listeners. */
   end(): void
 }
 

@@ -28,7 +28,7 @@ describe('one address', () => {
   })
   afterEach(() => device.stop())
 
-  test('reports what is there', async () => {
+  test('discovery identifies the device at an address', async () => {
     const options = { port: device.httpPort, legacyPort: device.legacyPort }
     expect(await discoverKasa('127.0.0.1', options)).toMatchObject({
       ok: true,
@@ -36,15 +36,15 @@ describe('one address', () => {
     })
   })
 
-  test('reports that nothing is there', async () => {
+  test('discovery reports an address without a device as unreachable', async () => {
     await device.closeKlap()
     const options = { port: device.httpPort, legacyPort: device.legacyPort }
     expect(await discoverKasa('127.0.0.1', options)).toMatchObject({ ok: false, error: { code: 'unreachable' } })
   })
 })
 
-describe('answers of the network', () => {
-  test('legacy', () => {
+describe('discovery responses', () => {
+  test('a legacy discovery response is parsed', () => {
     expect(readLegacyAnswer(xorEncrypt(JSON.stringify(sysinfo)), '10.0.0.2')).toEqual({
       address: '10.0.0.2',
       model: 'HS300(US)',
@@ -54,7 +54,7 @@ describe('answers of the network', () => {
     })
   })
 
-  test('the newer one, whose device_id is another value', () => {
+  test('a newer discovery response is parsed without its unrelated device_id', () => {
     const found = { address: '10.0.0.2', model: 'HS300(US)', via: 'v2', port: 80, protocol: 'KLAP' }
     expect(readAnswerV2(v2Datagram(v2), '10.0.0.2')).toEqual(found)
   })
@@ -77,7 +77,7 @@ describe('answers of the network', () => {
     expect(readLegacyAnswer(xorEncrypt(JSON.stringify(bulb)), '10.0.0.2')?.unusable).toContain('it is a bulb')
   })
 
-  test('garbage is left out', () => {
+  test('invalid discovery responses are ignored', () => {
     for (const bytes of [Buffer.alloc(0), Buffer.alloc(16), Buffer.from('hello there, I am not JSON at all')]) {
       expect(readAnswerV2(bytes, '10.0.0.2')).toBeUndefined()
       expect(readLegacyAnswer(bytes, '10.0.0.2')).toBeUndefined()
@@ -85,7 +85,7 @@ describe('answers of the network', () => {
   })
 })
 
-describe('asking the network', () => {
+describe('broadcast discovery', () => {
   const sockets: ReturnType<typeof createSocket>[] = []
 
   async function responder(answer: (question: Buffer) => readonly Buffer[]): Promise<number> {
@@ -106,7 +106,7 @@ describe('asking the network', () => {
   const isSysinfo = (question: Buffer) => xorDecrypt(question) === '{"system":{"get_sysinfo":{}}}'
   const isV2 = (question: Buffer) => question.toString('hex') === '020000010000000000000000463cb5d3'
 
-  test('both ways, listed once, garbage ignored', async () => {
+  test('a device that responds to both protocols is listed once, and garbage is ignored', async () => {
     const port = await responder((question) =>
       isSysinfo(question) ? [Buffer.from('garbage'), xorEncrypt(JSON.stringify(sysinfo))] : [],
     )
@@ -134,19 +134,19 @@ describe('asking the network', () => {
     })
   })
 
-  test('nobody answers', async () => {
+  test('a search without responses finds nothing', async () => {
     const port = await responder(() => [])
     const options = { bindAddress: '127.0.0.1', broadcastAddress: '127.0.0.1', port, portV2: port, waitMs: 50 }
     expect(await broadcastDiscover(options)).toEqual({ ok: true, value: [] })
   })
 
-  test('an address that is not ours cannot be bound', async () => {
+  test('a search fails if the source address is not local', async () => {
     const options = { bindAddress: '192.0.2.1', broadcastAddress: '127.0.0.1', waitMs: 50_000 }
     const outcome = await broadcastDiscover(options)
     expect(outcome).toMatchObject({ ok: false, error: { code: 'unreachable' } })
   })
 
-  test('ends when the caller gives up', async () => {
+  test('a search ends when it is aborted', async () => {
     const port = await responder(() => [])
     const options = { broadcastAddress: '127.0.0.1', port, portV2: port, waitMs: 50_000, signal: AbortSignal.abort() }
     expect(await broadcastDiscover(options)).toEqual({ ok: true, value: [] })

@@ -5,9 +5,8 @@ import type { KasaSettings } from './driver.ts'
 export type DiscoverOptions = Partial<Omit<KasaSettings, 'address'>> & { readonly signal?: AbortSignal }
 
 /**
- * Asks one address whether a Kasa device is there, what it is, and what its outlets draw where it has meters. With no
- * account given, the default ones are tried.
- * `timeout` is in milliseconds, 5000 where left out.
+ * Identifies the Kasa device at one address and reads its meters, if it has any. Without an account, the default
+ * accounts are tried. `timeout` is in milliseconds and defaults to 5000.
  */
 export async function discoverKasa(address: string, options: DiscoverOptions = {}): Promise<Outcome<DeviceIdentity>> {
   const { signal = new AbortController().signal, ...given } = options
@@ -16,7 +15,7 @@ export async function discoverKasa(address: string, options: DiscoverOptions = {
   try {
     const identified = await device.identify(signal)
     if (!identified.ok) return identified
-    // Identifying leaves the meters alone. Whoever looks for an outlet by what it draws wants them, but can do without.
+    // Identification does not read the meters. Their values help the user find an outlet, but are optional.
     const read = await device.readAll(signal)
     return read.ok ? { ok: true, value: { ...identified.value, outlets: read.value } } : identified
   } finally {

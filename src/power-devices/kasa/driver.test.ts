@@ -6,14 +6,14 @@ import { kasaDriver } from './driver.ts'
 const { schema } = kasaDriver
 
 describe('settings', () => {
-  test('an address is enough', async () => {
+  test('a Kasa device needs only an address', async () => {
     const settings = schema.parse({ address: '192.168.1.205' })
     expect(settings).toEqual({ address: '192.168.1.205', port: 80, legacyPort: 9999, timeout: 5000, transport: 'auto' })
     expect(kasaDriver.slowestCommandMs(settings)).toBe(52_000)
     expect(await kasaDriver.create('strip', settings)).toMatchObject({ name: 'strip', driver: 'kasa' })
   })
 
-  test('an account, its password always a secret', () => {
+  test('the password of a Kasa account must be a secret', () => {
     const password = { env: 'KASA_PASSWORD' }
     const settings = schema.parse({ address: 'strip.lan', username: 'me@example.com', password })
     expect(settings.password).toBeInstanceOf(Secret)
@@ -31,13 +31,13 @@ describe('settings', () => {
     ['a timeout without unit', { address: 'a', timeout: 5 }],
     ['no timeout at all', { address: 'a', timeout: '0s' }],
     ['another transport', { address: 'a', transport: 'zigbee' }],
-  ])('%s is refused', (_, settings) => {
+  ])('Kasa settings with %s are rejected', (_, settings) => {
     const parsed = schema.safeParse(settings)
     expect(parsed.success).toBe(false)
     expect(JSON.stringify(parsed.error)).not.toContain('hunter2')
   })
 
-  test('each has its sentence for the reference', () => {
+  test('every Kasa setting has a description', () => {
     const json = z.toJSONSchema(schema, { io: 'input' })
     for (const [key, property] of Object.entries(json.properties ?? {})) {
       expect(typeof property === 'object' && property.description, key).toMatch(/\.$/)

@@ -6,7 +6,7 @@ import { callBudgetMs } from './budget.ts'
 
 const HOST_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]*[A-Za-z0-9])?$/
 
-/** The `kasa` part of a power device in the configuration. Labels and limits of outlets are not the driver's. */
+/** The configuration of a `kasa` power device. Outlet labels and limits are configured outside the driver. */
 export const schema = z
   .strictObject({
     address: z
@@ -46,10 +46,12 @@ export const schema = z
 
 export type KasaSettings = z.output<typeof schema>
 
-/** What an aborted call still needs to end, and a busy event loop to notice. */
+/** The extra time for an aborted call to finish and for a busy event loop to notice. */
 const MARGIN_MS = 1000
 
-/** TP-Link Kasa and Tapo strips and plugs: KLAP, TPAP, AES and the legacy XOR protocol. */
+/**
+ * The power driver for TP-Link Kasa and Tapo strips and plugs. It supports KLAP, TPAP, AES and the legacy XOR protocol.
+ */
 export const kasaDriver = {
   driver: 'kasa',
   schema,

@@ -12,7 +12,7 @@ afterEach(() => {
   Object.defineProperty(bench, 'monoMs', { configurable: true, writable: true, value: 1000 })
 })
 
-/** Each handshake and each answer takes its time on the client's clock. */
+/** Makes each handshake and each reply advance the client's clock. */
 function takesItsTime(handshakeMs: number, answerMs: number): void {
   const { device } = bench
   const monoMs = () => device.handshakes * handshakeMs + device.asked.length * answerMs
@@ -20,25 +20,25 @@ function takesItsTime(handshakeMs: number, answerMs: number): void {
 }
 
 describe('a slow strip (handshake 4 s, answers 1 s)', () => {
-  test('that was made ready is turned off in time', async () => {
+  test('a slow strip with a prepared session is turned off in time', async () => {
     takesItsTime(4000, 1000)
     const client = connect(bench)
     await client.identify(signal())
     expect(await client.turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('is turned off in time where it drops each session after one request, too', async () => {
+  test('a slow strip is turned off in time even if it drops each session after one request', async () => {
     takesItsTime(4000, 1000)
     bench.device.always('request', 'ends-session')
     const client = connect(bench)
     for (let look = 0; look < 3; look += 1) await client.identify(signal())
     const before = bench.device.handshakes
     expect(await client.turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
-    // The one after the OFF was for reading it back.
+    // The handshake after the OFF was for the read-back.
     expect(bench.device.handshakes).toBe(before + 1)
   })
 
-  test('is turned off in time after its timer was armed', async () => {
+  test('a slow strip is turned off in time after its timer was armed', async () => {
     takesItsTime(4000, 1000)
     bench.device.always('request', 'ends-session')
     const client = connect(bench)
@@ -47,21 +47,21 @@ describe('a slow strip (handshake 4 s, answers 1 s)', () => {
     expect(await client.turnOff('1', signal())).toMatchObject({ ok: true, value: { state: 'off' } })
   })
 
-  test('that was not is sent no OFF: it would come too late', async () => {
+  test('a slow strip without a prepared session gets no OFF, because it would be too late', async () => {
     takesItsTime(4000, 1000)
     const error = failure(await connect(bench).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: false })
     expect(relayMessages(bench)).toEqual([])
   })
 
-  test('is turned on however long that takes', async () => {
+  test('a slow strip is turned on however long that takes', async () => {
     takesItsTime(4000, 1000)
     expect(await connect(bench).turnOn('1', signal())).toMatchObject({ ok: true, value: { state: 'on' } })
   })
 })
 
 describe('an OFF', () => {
-  test('is not tried again once its time is over, and what was sent leaves a doubt', async () => {
+  test('an OFF is not retried after its deadline, and a sent attempt leaves the outcome unknown', async () => {
     const client = connect(bench)
     await client.identify(signal())
     bench.device.always('request', 'hang-up')
@@ -69,7 +69,7 @@ describe('an OFF', () => {
       bench.monoMs += 5000
     }
     expect(failure(await client.turnOff('1', signal()))).toMatchObject({ code: 'timeout', mayHaveLanded: true })
-    // The second one left at once, in a new session: the first had been left behind by the look.
+    // The second OFF was sent immediately in a new session, because the first had reused the session of the reading.
     expect(relayMessages(bench)).toHaveLength(2)
   })
 
@@ -77,12 +77,12 @@ describe('an OFF', () => {
     ['klap', 4],
     ['legacy', 3],
   ] as const)(
-    'does not leave where the process stood still while it connected (%s)',
+    'an OFF is not sent if the process was suspended while connecting (%s)',
     async (transport, looksAtTheClock) => {
       if (transport === 'legacy') await bench.device.openLegacy()
       const client = connect(bench, { transport })
       await client.identify(signal())
-      // All looks at the clock before connecting find it in time, the one right before the first byte does not.
+      // The deadline has not passed at any check before connecting, but has at the check just before the first byte.
       let looks = 0
       const monoMs = () => (++looks > looksAtTheClock ? 1e6 : 1000)
       Object.defineProperty(bench, 'monoMs', { configurable: true, get: monoMs })
@@ -91,7 +91,7 @@ describe('an OFF', () => {
     },
   )
 
-  test('to a child that is there no more goes to the one that a new look finds', async () => {
+  test('an OFF to a child ID that no longer exists is sent to the child from a new reading', async () => {
     const client = connect(bench)
     await client.identify(signal())
     let refused = 0
@@ -134,7 +134,7 @@ describe('on a bad network', () => {
     return { strip, client, isOn }
   }
 
-  test('two lost questions use up the time of the OFF: none is sent', async () => {
+  test('no OFF is sent if two lost requests use up its deadline', async () => {
     const { strip, client, isOn } = await open('klap')
     strip.plan({ kind: 'lose-command', how: 'silence', of: 'other', count: 2 })
     expect(failure(await client.turnOff('0', signal(), 500))).toMatchObject({ code: 'timeout', mayHaveLanded: false })
@@ -143,7 +143,7 @@ describe('on a bad network', () => {
   })
 
   test.each(['klap', 'legacy'] as const)(
-    'an OFF that is still on its way when its time is over is taken back (%s)',
+    'an OFF that is still in transit at its deadline is discarded (%s)',
     async (transport) => {
       const { strip, client, isOn } = await open(transport)
       expect(await client.identify(signal())).toMatchObject({ ok: true })

@@ -16,11 +16,14 @@ import { Turn } from './transports/turn.ts'
 
 const GAP_AFTER_DISCONNECT_MS = 250
 
-/** Handshakes in quick succession are throttled in a way that looks like a wrong password: one proves nothing. */
+/**
+ * Devices throttle rapid handshakes in a way that looks like a wrong password, so a mismatch is retried after these
+ * delays.
+ */
 const GAPS_AFTER_MISMATCH_MS = [1000, 2000, 4000]
 const MAX_MISMATCHES = GAPS_AFTER_MISMATCH_MS.length + 1
 
-/** A message. One that changes nothing may depend on the transport that comes to carry it. */
+/** A message to send. A read-only message may be a function of the transport that carries it. */
 type Question = Message | ((kind: TransportKind) => Message)
 
 export type Queried = { readonly ok: true; readonly value: JsonObject; readonly via: TransportLabel } | QueryFailure
@@ -45,7 +48,7 @@ const CODE_OF: Record<Cause, DeviceErrorCode> = {
 
 type Replied = { readonly ok: true; readonly answer: Exclude<Answer, { kind: 'busy' }>; readonly via: TransportLabel }
 
-/** `mayHaveLanded` is the doubt that earlier tries left: this try was answered by the device itself. */
+/** Converts a device's reply to a result. `mayHaveLanded` says whether an earlier attempt may have taken effect. */
 function judge({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolean): Queried {
   if (answer.kind === 'answer') return { ok: true, value: answer.value, via }
   if (answer.kind === 'malformed') {
@@ -57,8 +60,8 @@ function judge({ answer, via }: Replied, changes: boolean, mayHaveLanded: boolea
 }
 
 /**
- * Puts messages to one device, one at a time, each with its tries. Safe to try again since every message sets a state
- * rather than toggles one; `mayHaveLanded` remembers over all tries whether a change may have reached the device.
+ * Sends messages to one device, one at a time and with retries. Retrying is safe because every message sets a state
+ * rather than toggling it. `mayHaveLanded` records whether any attempt may have changed the device.
  */
 export class QueryLine {
   readonly #detector: TransportDetector
@@ -66,7 +69,7 @@ export class QueryLine {
   readonly #turn = new Turn()
   readonly #wake: () => void
 
-  /** `wake` is called whenever the device does not answer. */
+  /** `wake` is called whenever the device does not respond. */
   constructor(detector: TransportDetector, runtime: KasaRuntime, wake: () => void) {
     this.#wake = wake
     this.#detector = detector
@@ -77,24 +80,24 @@ export class QueryLine {
     this.#detector.forget()
   }
 
-  /** Leaves the device ready to take the next message at once. Best effort. */
+  /** Prepares a session so that the next message can be sent immediately. This is best effort. */
   async makeReady(signal: AbortSignal): Promise<void> {
     const release = await this.#turn.take(signal)
     if (typeof release === 'string') return
     await this.#detector.makeReady(signal).finally(release)
   }
 
-  /** Asks `message`, at most `maxTries` times, and not once `mayLeave` says no. */
+  /** Sends `message` with at most `maxTries` attempts, and stops as soon as `mayLeave` returns false. */
   ask(message: Question, signal: AbortSignal, maxTries = MAX_TRIES, mayLeave = always): Promise<Queried> {
     return this.#inTurn(signal, () => this.#tries(message, signal, maxTries, mayLeave))
   }
 
-  /** Asks `message` once and no more, for a caller that must look at the device again before the next try. */
+  /** Sends `message` without retries, for callers that must identify the device again before each attempt. */
   askOnce(message: Message, signal: AbortSignal, mayLeave = always): Promise<Queried> {
     return this.#inTurn(signal, async () => {
       const result = await this.#exchange(message, signal, mayLeave)
       if (result.ok) return judge(result, message.changes, false)
-      // One mismatch is no proof of wrong credentials.
+      // A single mismatch does not prove that the credentials are wrong.
       const code = result.cause === 'mismatch' ? 'refused' : CODE_OF[result.cause]
       return { ok: false, code, what: result.what, mayHaveLanded: message.changes && result.sent }
     })
@@ -142,7 +145,7 @@ export class QueryLine {
         mayHaveLanded,
       })
       if (FINAL.includes(result.cause)) return stop(result.cause, result.what)
-      // A session that died since the last question is no fault of this one.
+      // If the session expired since the last request, the first retry does not count as an attempt.
       if (result.reusedSession === true && result.cause !== 'timeout' && !renewed) {
         renewed = true
         continue

@@ -5,10 +5,10 @@ import { smart } from './dialects/smart.ts'
 import type { QueryLine } from './query.ts'
 import type { TransportKind, TransportLabel } from './transports/exchange.ts'
 
-/** A meter that does not answer must not hold up the readings of the others for long. */
+/** Meters get fewer attempts, so that an unresponsive one does not delay the other readings for long. */
 const METER_TRIES = 2
 
-/** A device as one look found it. */
+/** The state of a device from one reading. */
 export type Seen = Sysinfo & { readonly via: TransportLabel; readonly dialect: Dialect }
 
 export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: number): OutletReading => ({
@@ -19,10 +19,10 @@ export const readingOf = ({ outlet, state, alias, faults }: Outlet, watts?: numb
   faults,
 })
 
-/** Asks a device what it is and what its outlets draw, and learns its dialect on the way. Changes nothing. */
+/** Reads a device's description and meters, and detects its dialect. It never changes the device. */
 export class Reader {
   readonly #line: QueryLine
-  /** The dialect that each transport carried last; at first the one that it usually does. */
+  /** The dialect last used over each transport, initialized with the usual one. */
   readonly #dialects: Record<TransportKind, Dialect> = { klap: iot, legacy: iot, aes: smart, tpap: smart }
 
   constructor(line: QueryLine) {
@@ -46,7 +46,7 @@ export class Reader {
     return described.ok ? { ok: true, value: { ...described.value, via: greeted.via, dialect } } : described
   }
 
-  /** Adds watts where a meter answers. A meter that fails leaves its watts out. */
+  /** Returns the outlets' readings with their watts. The watts are omitted for a meter that fails. */
   async meter(seen: Seen, outlets: readonly Outlet[], signal: AbortSignal): Promise<OutletReading[]> {
     const meters = new Set(seen.metered ? seen.dialect.meters : [])
     const readings: OutletReading[] = []
@@ -54,7 +54,10 @@ export class Reader {
     return readings
   }
 
-  /** Removes from `meters` what fails for the whole device: it would fail for each other outlet at the same cost. */
+  /**
+   * Reads an outlet's watts. A method that fails for the whole device is removed from `meters`, so that other outlets
+   * skip it.
+   */
   async #watts({ target }: Outlet, meters: Set<Meter>, signal: AbortSignal): Promise<number | undefined> {
     for (const meter of meters) {
       const queried = await this.#line.ask(meter.message(target), signal, METER_TRIES)

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** Time and randomness as a dependency, so that tests need not wait and known answers can be replayed. */
+/** The clock and random source, which tests replace to avoid waiting and to replay known responses. */
 export type KasaRuntime = {
-  /** Monotonic milliseconds. */
+  /** Returns the monotonic time in milliseconds. */
   monoMs(): number
-  /** Resolves after `ms` milliseconds, or at once when `signal` aborts. Never rejects. */
+  /** Resolves after `ms` milliseconds, or immediately when `signal` aborts. It never rejects. */
   sleep(ms: number, signal: AbortSignal): Promise<void>
   randomBytes(size: number): Buffer
 }

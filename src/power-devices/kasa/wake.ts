@@ -7,8 +7,8 @@ import { crc32 } from 'node:zlib'
 export const DISCOVERY_PORT_V2 = 20_002
 
 /**
- * The fixed probe of the newer discovery: version 2, no payload, CRC-32 of the header at its end. The answer is a
- * header of 16 bytes, then JSON in clear. As python-kasa documents it.
+ * The fixed probe of the newer discovery protocol, as python-kasa documents it: version 2, no payload, and the CRC-32
+ * of the header at the end. The response is a 16-byte header followed by unencrypted JSON.
  */
 export const PROBE_V2 = Buffer.from('020000010000000000000000463cb5d3', 'hex')
 
@@ -25,20 +25,21 @@ export function wake(address: string): void {
   keyedProbe.then((probe) => send(probe, address)).catch(() => {})
 }
 
-/** Errors are ignored: the next request reports that the device is still unreachable. */
+/** Sends one datagram and ignores errors, because the next request reports if the device is still unreachable. */
 function send(datagram: Buffer, address: string): void {
   const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4').unref()
   socket.once('error', () => socket.close())
   socket.send(datagram, DISCOVERY_PORT_V2, address, () => socket.close())
 }
 
-/** The probe that carries an RSA key, as `_AesDiscoveryQuery` of python-kasa builds it. */
+/** Builds the probe that carries an RSA key, like `_AesDiscoveryQuery` in python-kasa. */
 async function createKeyedProbe(): Promise<Buffer> {
   const { publicKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 })
   const payload = Buffer.from(
     JSON.stringify({ params: { rsa_key: publicKey.export({ type: 'spki', format: 'pem' }) } }),
   )
-  // Version, type, operation, length, flags and padding; a serial number; the value that stands in for the checksum.
+  // The header holds the version, type, operation, length, flags and padding, then a serial number and a checksum
+  // placeholder.
   const header = [Buffer.from('0200000100001100', 'hex'), randomBytes(4), Buffer.from('5a6b7c8d', 'hex')]
   const probe = Buffer.concat([...header, payload])
   probe.writeUInt16BE(payload.length, 4)

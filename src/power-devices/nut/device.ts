@@ -13,9 +13,10 @@ import {
 } from '../verified-device.ts'
 import type { NutOutletSettings } from './driver.ts'
 
-// Source: docs/nut-names.txt, server/netinstcmd.c, server/netuser.c and drivers/snmp-ups.c of NUT 2.8.5.
+// This driver is based on docs/nut-names.txt, server/netinstcmd.c, server/netuser.c and drivers/snmp-ups.c in NUT
+// 2.8.5.
 
-/** Outlet 0, and a command without a number, mean the whole device. */
+/** Outlet 0 and commands without a number are excluded, because they switch the whole device. */
 const OFF_COMMAND = /^outlet\.((?:group\.)?[1-9]\d*)\.load\.off$/
 
 const CODES: Readonly<Record<NutFailure, DeviceErrorCode>> = {
@@ -32,8 +33,8 @@ const CODES: Readonly<Record<NutFailure, DeviceErrorCode>> = {
 }
 
 /**
- * The driver bcmxcp has its own words, and its older versions write `On` and `Off`. All others, such as `pendingOn`,
- * `cycling`, `lockon` and `failed and closed`, do not show a relay that can be relied on, and count as unknown.
+ * Matches the reliable outlet states, including the variants of the bcmxcp driver, whose older versions write `On` and
+ * `Off`. Any other state, such as `pendingOn`, `cycling`, `lockon` or `failed and closed`, counts as unknown.
  */
 const STATUS = /^(on|off)(?:\/closed|\/open| with pending)?$/
 
@@ -45,8 +46,9 @@ export function createNutOutlets(name: string, settings: NutOutletSettings): Pow
 }
 
 /**
- * upsd answers with what its driver last polled, by default up to 30 seconds ago, and cannot be made to ask again. So after
- * a command an outlet is unknown until its state changes, or until a poll must have confirmed it or marked it stale.
+ * Switches outlets through upsd, which serves its driver's last poll (up to 30 s old by default) and cannot be made to
+ * poll again. After a command, an outlet is therefore unknown until its state changes, or until enough time has passed
+ * for a poll to confirm it or mark it stale.
  */
 class NutProtocol implements DeviceProtocol {
   readonly #settings: NutOutletSettings
@@ -83,7 +85,10 @@ class NutProtocol implements DeviceProtocol {
     return sent
   }
 
-  /** Opt-in: NUT hands the argument to the device as it is, and not every model takes it as seconds. */
+  /**
+   * Arms the timer if `timer` is set. It is opt-in because NUT passes the delay on unchanged and not every model reads
+   * it as seconds.
+   */
   async arm(outlet: string, seconds: number, call: Call): Promise<Outcome<void>> {
     if (!this.#settings.timer) return failed('not-supported', '`timer` is not set')
     return this.#instantCommand(call, `outlet.${outlet}.load.on.delay`, String(seconds))
@@ -95,7 +100,7 @@ class NutProtocol implements DeviceProtocol {
 
   async #list(upsd: NutConnection, logsIn: boolean): Promise<Outcome<void>> {
     const { upsName } = this.#settings
-    // upsd accepts any password until it is used, and LOGIN is the one use that leaves the device alone.
+    // upsd checks a password only when it is used, and LOGIN is the only use that does not affect the device.
     const login = logsIn ? await upsd.ask('LOGIN', upsName) : undefined
     if (login?.ok === false && login.code === 'access-denied') {
       return failed(
@@ -132,7 +137,7 @@ class NutProtocol implements DeviceProtocol {
     return this.#connected(call, async (upsd) => {
       if (call.mayLeave?.() === false) return failed('timeout', 'the command could not be sent in time')
       const sent = await upsd.ask('INSTCMD', this.#settings.upsName, ...words)
-      // After an ERR the connection is still open, and upsd has passed nothing on.
+      // If the connection is still open, upsd replied with ERR and did not forward the command.
       return sent.ok ? DONE : failureOf(sent, upsd.closed)
     })
   }

@@ -39,7 +39,7 @@ const schema = z.strictObject({
 
 export type NutOutletSettings = z.output<typeof schema>
 
-/** Switched outlets of a PDU or UPS, by the instant commands of Network UPS Tools. */
+/** The power driver for the switched outlets of a PDU or UPS, using the instant commands of Network UPS Tools. */
 export const nutDriver = {
   driver: 'nut',
   schema,

@@ -14,7 +14,7 @@ export const setup: DeviceSetup = {
     hint: 'Name a user of upsd.users with --username.',
   },
   numbering: 'Outlets count from 1, as in NUT: outlet.1 is outlet 1.',
-  /** The address is `NAME@SERVER`, as for upsc, or a server that has only one device. */
+  /** The address is `NAME@SERVER`, as for upsc. The name may be omitted if the server has only one device. */
   async section({ address, port, username, secret, overrides }) {
     if (username === undefined)
       return failed('credentials-refused', 'upsd switches outlets only for a user with a password.')

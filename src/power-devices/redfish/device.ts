@@ -15,7 +15,10 @@ import {
 } from '../verified-device.ts'
 import type { RedfishSettings } from './driver.ts'
 
-/* Source: DMTF's mockup public-rackmount1 (Redfish 1.15, ComputerSystem 1.20) in Redfish-Mockup-Server 1.2.6. */
+/*
+ * This driver is based on DMTF's mockup public-rackmount1 (Redfish 1.15, ComputerSystem 1.20) in Redfish-Mockup-Server
+ * 1.2.6.
+ */
 
 type Settings = RedfishSettings & { readonly port: number }
 
@@ -24,7 +27,7 @@ const LOGIN_REFUSED = 'it refuses the username and password'
 const MAX_SYSTEMS_NAMED = 16
 const MAX_REDIRECTS = 3
 
-/** Only a path is followed, so that no answer can send the password elsewhere. */
+/** Only links that are paths are followed, so that a response cannot direct the password to another server. */
 const path = z.string().regex(/^\/[!-~]*$/)
 const link = z.object({ '@odata.id': path }).transform((one) => one['@odata.id'])
 const text = z.unknown().transform(deviceText).optional()
@@ -42,7 +45,7 @@ const computerSystem = z.object({
   Actions: z.object({ '#ComputerSystem.Reset': resetAction.optional() }).optional(),
 })
 
-/** `PoweringOn` and `PoweringOff` are neither yet. Not all firmware keeps to the schema's capitals. */
+/** Maps a power state, ignoring case because firmware varies. `PoweringOn` and `PoweringOff` count as unknown. */
 function stateOf(powerState: string | undefined): OutletReading['state'] {
   const state = powerState?.toLowerCase()
   if (state === 'on' || state === 'paused') return 'on'
@@ -55,8 +58,8 @@ export function createRedfish(name: string, settings: Settings): PowerDevice {
 }
 
 /**
- * Logs in with each request: a BMC has few sessions, and a crash would leak one. Watts are not read: a sensor that
- * reports 0 would make a hung host look shut down.
+ * Controls a system over Redfish. It authenticates each request, because a BMC has few sessions and a crash would leak
+ * one. It does not read watts, because a sensor that reports 0 would make a hung host look shut down.
  */
 class Redfish implements DeviceProtocol {
   readonly #settings: Settings
@@ -79,7 +82,7 @@ class Redfish implements DeviceProtocol {
     const system = read.value
     this.#reset = system.Actions?.['#ComputerSystem.Reset']
     if (this.#reset === undefined) return NO_RESET
-    // The BMC's own id first: what it learns from the host's firmware may be missing while the host is off.
+    // The BMC's own ID is preferred, because values from the host's firmware may be missing while the host is off.
     const owner = root.value.UUID ?? system.UUID ?? system.SerialNumber ?? this.#settings.address
     const value = {
       deviceId: `${owner.toLowerCase()}/${idOf(chosen.value)}`,
@@ -91,14 +94,17 @@ class Redfish implements DeviceProtocol {
     return { ok: true, value }
   }
 
-  /** Never `PushPowerButton`, which toggles, nor `GracefulShutdown`, which a hung host ignores. */
+  /**
+   * Switches the power. It never uses `PushPowerButton`, which toggles, or `GracefulShutdown`, which a hung host
+   * ignores.
+   */
   async switch({ state }: SwitchCommand, call: Call): Promise<Outcome<void>> {
     if (this.#reset === undefined) return NO_RESET
     const { target, 'ResetType@Redfish.AllowableValues': allowed } = this.#reset
     const on = allowed.includes('ForceOn') && !allowed.includes('On') ? 'ForceOn' : 'On'
     const type = state === 'on' ? on : 'ForceOff'
     let answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: type }))
-    // A BMC may list its types in a separate ActionInfo resource, or nowhere.
+    // A BMC may list its reset types in a separate ActionInfo resource, or not at all.
     if (type === 'On' && allowed.length === 0 && answer.ok && answer.value.status === 400) {
       answer = await this.#withLogin(target, call, JSON.stringify({ ResetType: 'ForceOn' }))
     }
@@ -108,7 +114,7 @@ class Redfish implements DeviceProtocol {
     if (status === 401) return failed('credentials-refused', LOGIN_REFUSED)
     if (status === 403)
       return failed('credentials-refused', 'its user may not control power: give it the role Operator')
-    // A BMC may answer with an error if the system is in that state already.
+    // A BMC may return an error if the system is already in the requested state.
     const now = await this.look({ signal: call.signal })
     if (now.ok && now.value.outlets[0]?.state === state) return DONE
     const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(answer.value.text)?.[1]
@@ -117,7 +123,10 @@ class Redfish implements DeviceProtocol {
     return failed('refused', `it answers ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`, mayHaveLanded)
   }
 
-  /** The root is public, so its success says nothing about the login, and no password goes to what is not a BMC. */
+  /**
+   * Reads the service root without credentials first, so that the password is not sent to a server that is not a BMC.
+   * The root is public, so a success does not validate the login.
+   */
   async #readRoot(call: Call): Promise<Outcome<z.output<typeof serviceRoot>>> {
     const answer = await this.#request('/redfish/v1/', call)
     if (answer.ok && answer.value.status === 401) return this.#get('/redfish/v1/', serviceRoot, call)
@@ -173,9 +182,9 @@ class Redfish implements DeviceProtocol {
 }
 
 /**
- * Returns where to repeat a request that was redirected, as by firmware that insists on a trailing slash. The result
- * always has the configured scheme, address and port. A command is only repeated at the same resource, so that no
- * redirect can switch another system.
+ * Returns the URL at which to repeat a redirected request, for example on firmware that requires a trailing slash. The
+ * result always has the configured scheme, address and port. A command is repeated only at the same resource, so that a
+ * redirect cannot switch another system.
  */
 function redirectOf({ status, headers }: HttpAnswer, url: string, isCommand: boolean): string | undefined {
   if (![301, 302, 307, 308].includes(status) || typeof headers.location !== 'string') return undefined
@@ -187,7 +196,9 @@ function redirectOf({ status, headers }: HttpAnswer, url: string, isCommand: boo
 
 const idOf = (resource: string) => deviceText(posix.basename(resource))
 
-/** Of several systems none is guessed: the first may be another host. */
+/**
+ * Selects the system to control. If there are several, one must be configured, because the first may be another host.
+ */
 function chooseSystem(members: readonly string[], wanted: string | undefined): Outcome<string> {
   const [only, ...more] = members.filter((member) => wanted === undefined || idOf(member) === wanted)
   if (only !== undefined && more.length === 0) return { ok: true, value: only }

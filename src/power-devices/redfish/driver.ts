@@ -28,7 +28,7 @@ export type RedfishSettings = z.output<typeof schema>
 
 const portOf = ({ port, https }: RedfishSettings): number => port ?? (https ? 443 : 80)
 
-/** The power of one server, by the Redfish API of its BMC. */
+/** The power driver for one server, using the Redfish API of its BMC. */
 export const redfishDriver = {
   driver: 'redfish',
   schema,

@@ -17,7 +17,7 @@ export const setup: DeviceSetup = {
   },
   async section({ address, port, username, secret, overrides }) {
     if ((username ?? overrides.username) === undefined) return failed('credentials-refused', 'Redfish needs a login.')
-    // A bad address is left to the schema.
+    // An invalid address is reported later, by schema validation.
     const learns = overrides.tls === undefined && overrides.https !== false && isNetworkAddress(address)
     const pin = learns ? await learnPin(address, Number(overrides.port ?? port ?? 443)) : undefined
     if (pin?.ok === false) return pin
@@ -33,7 +33,7 @@ export const setup: DeviceSetup = {
   search,
 }
 
-/** By SSDP, as rfSsdpServer.py of DMTF's Redfish-Mockup-Server 1.2.6 answers it. */
+/** Searches by SSDP, based on rfSsdpServer.py in DMTF's Redfish-Mockup-Server 1.2.6. */
 async function search({ bindAddress, ssdp, waitMs }: SearchedNetwork): Promise<Outcome<readonly FoundDevice[]>> {
   if (ssdp === undefined) return { ok: true, value: [] }
   const { address, port } = ssdp
@@ -46,7 +46,7 @@ async function search({ bindAddress, ssdp, waitMs }: SearchedNetwork): Promise<O
     questions: [{ port, datagram: Buffer.from(question) }],
     read(datagram, from): FoundDevice[] {
       const header = (name: string) => new RegExp(`^${name}: *(.*)`, 'im').exec(datagram.toString())?.[1] ?? ''
-      // Some televisions and bridges answer every search.
+      // Some televisions and bridges respond to every search.
       if (!header('ST').startsWith(SEARCH_TARGET)) return []
       return [
         {

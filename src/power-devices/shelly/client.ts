@@ -7,12 +7,15 @@ import type { ShellySettings } from './driver.ts'
 
 export type ResolvedSettings = ShellySettings & { readonly port: number }
 
-/** Requests to one Shelly, with the login that it last asked for: Basic on Gen 1, digest since Gen 2. */
+/**
+ * An HTTP client for one Shelly. It answers the latest challenge: basic authentication on Gen 1, and digest since Gen
+ * 2.
+ */
 export class ShellyClient {
   readonly #settings: ResolvedSettings
   #challenge = ''
   #uses = 0
-  /** Once it has asked for a digest, whoever answers at this address never gets the password itself. */
+  /** Whether digest authentication is required. Once it is, the password itself is never sent to this address. */
   #knowsDigest: boolean
 
   constructor(settings: ResolvedSettings) {
@@ -20,11 +23,11 @@ export class ShellyClient {
     this.#knowsDigest = settings.digestOnly
   }
 
-  /** A GET, or with a `body` a POST. */
+  /** Sends a GET request, or a POST request if `body` is given. */
   async ask<T>(path: string, shape: z.ZodType<T>, call: Call, body?: object): Promise<Outcome<T>> {
     let answer = await this.#send(path, call, body)
     if (this.#settings.password === undefined) return jsonOf(answer, shape, call, 'it asks for a login: set `password`')
-    // The first request, or an expired nonce. A refused request has switched nothing, so it is safe to repeat.
+    // A 401 follows the first request or an expired nonce. The request switched nothing, so it is safe to repeat.
     if (answer.ok && answer.value.status === 401) {
       this.#challenge = String(answer.value.headers['www-authenticate'] ?? 'Basic')
       this.#knowsDigest ||= /^Digest /i.test(this.#challenge)
@@ -35,9 +38,9 @@ export class ShellyClient {
   }
 
   /**
-   * Since firmware 2.0 a Shelly may redirect to HTTPS, with a certificate of its own. Only the port is taken from the
-   * redirect, so a request never goes to another address. Without `tls` that certificate is not checked, which is no
-   * weaker than the plain HTTP that is configured.
+   * Sends a request and follows the redirect to HTTPS that firmware 2.0 and later may send. Only the port is taken from
+   * the redirect, so the request never goes to another address. Without `tls`, the device's own certificate is not
+   * verified, which is no weaker than the configured plain HTTP.
    */
   async #send(path: string, call: Call, body?: object) {
     const { address, https, tls } = this.#settings
@@ -69,7 +72,7 @@ export class ShellyClient {
 
 type DigestRequest = { readonly method: string; readonly uri: string; readonly count: number; readonly cnonce: string }
 
-/** RFC 7616 with SHA-256 and `qop=auth`, the only form that Shelly uses. */
+/** Builds a digest authorization header (RFC 7616) with SHA-256 and `qop=auth`, the only variant that Shelly uses. */
 export function digestAuthorization(
   challenge: string,
   username: string,

@@ -18,12 +18,12 @@ import {
 import { type ResolvedSettings, ShellyClient } from './client.ts'
 import { GEN_1, GEN_2, type Relay, type RelaySettings, type Setup } from './generations.ts'
 
-/** A state that was read longer ago is not set again: somebody may have turned the outlet on since. */
+/** A state older than this is not written back, because someone may have turned the outlet on in the meantime. */
 const STATE_FRESH_MS = 2000
 
 const text = z.string().nullish().transform(deviceText)
 
-/** `/shelly`, which every generation serves without a login. */
+/** The response of `/shelly`, which every generation serves without a login. */
 const deviceInfo = z.object({
   mac: z.string().regex(/^[0-9a-f]{12}$/i),
   gen: z.int().default(1),
@@ -58,8 +58,8 @@ export function createShelly(name: string, settings: ResolvedSettings): PowerDev
 }
 
 /**
- * A Shelly's timer flips the relay back. Set on an outlet that is on, it would cut a running host. So it only ever travels
- * with an OFF, and an ON counts only once no timer is left.
+ * Controls a Shelly. Its timer toggles the relay, so on an outlet that is on it would cut power to a running host. The
+ * timer is therefore set only together with an OFF, and an ON succeeds only if no timer remains.
  */
 class ShellyProtocol implements DeviceProtocol {
   readonly #client: ShellyClient
@@ -110,7 +110,7 @@ class ShellyProtocol implements DeviceProtocol {
     return DONE
   }
 
-  /** There is no call that cancels a timer: the present state is set again, without one. */
+  /** Cancels the timer by setting the current state again without one, because the API has no cancel call. */
   async disarm(outlet: string, call: Call): Promise<Outcome<void>> {
     const before = await this.#relay(outlet, call)
     if (!before.ok) return before

@@ -22,7 +22,7 @@ export type ShellySettings = z.output<typeof schema>
 
 const portOf = ({ port, https }: ShellySettings): number => port ?? (https ? 443 : 80)
 
-/** Shelly plugs and relays of every generation, by their local HTTP API. */
+/** The power driver for Shelly plugs and relays of every generation, using their local HTTP API. */
 export const shellyDriver = {
   driver: 'shelly',
   schema,

@@ -3,29 +3,29 @@ import type { Outcome } from '../../ports/power-device.ts'
 import { type Call, deviceText, failed, type SwitchCommand } from '../verified-device.ts'
 import type { ShellyClient } from './client.ts'
 
-// Sources: shelly-api-docs.shelly.cloud (Gen 2: Switch, Authentication), and the answers that aioshelly has recorded of a
-// Plug S (firmware 1.14.0) and a Plus 1PM (1.1.0).
+// The state of a relay. This file is based on shelly-api-docs.shelly.cloud (Gen 2: Switch, Authentication) and on
+// aioshelly's recordings of a Plug S (firmware 1.14.0) and a Plus 1PM (1.1.0).
 
 export type Relay = {
   readonly outlet: string
   readonly on: boolean
   readonly watts?: number
   readonly hasTimer: boolean
-  /** The protections that have tripped, by the names of Gen 2, such as `overtemp`. */
+  /** The protections that have tripped, by their Gen 2 names, such as `overtemp`. */
   readonly errors: readonly string[]
 }
 
 export type RelaySettings = {
   readonly name?: string
-  /** The state after the device has lost power, in the words of its generation. */
+  /** The state that the relay takes after a power loss. The values differ between generations. */
   readonly initialState?: string
   readonly hasAutoOff: boolean
 }
 
-/** As set in the app: the name of the device, and the settings of its relays by outlet. */
+/** The settings made in the app: the name of the device, and the settings of each relay by outlet. */
 export type Setup = { readonly device?: string; readonly relays: ReadonlyMap<string, RelaySettings> }
 
-/** What differs between the two APIs. */
+/** The operations that differ between the Gen 1 and Gen 2 APIs. */
 export interface Generation {
   relays(client: ShellyClient, call: Call): Promise<Outcome<readonly Relay[]>>
   setup(client: ShellyClient, call: Call): Promise<Outcome<Setup>>
@@ -53,7 +53,8 @@ const gen1Relays = z
   .transform(({ relays, meters, overtemperature: isHot }) =>
     relays.map(({ ison, has_timer, overpower, overtemperature }, index): Relay => {
       const meter = meters.length === relays.length ? meters[index] : undefined
-      // A model without a meter reports a constant and no energy total. Taken for a reading, 0 W would block recovery.
+      // A model without a meter reports a constant and no energy total. Treating its 0 W as a reading would block
+      // recovery.
       const measures = meter?.total !== undefined && meter.is_valid !== false
       const errors = [...(isHot || overtemperature ? ['overtemp'] : []), ...(overpower ? ['overpower'] : [])]
       return { outlet: String(index), on: ison, hasTimer: has_timer, errors, watts: measures ? meter.power : undefined }
@@ -89,7 +90,7 @@ async function rpc(client: ShellyClient, method: string, call: Call, params?: ob
   return failed('refused', `it refuses ${method}: ${deviceText(message) ?? code}`, call.mayLeave !== undefined)
 }
 
-/** The components `switch:N` that have this shape, by N. */
+/** Returns the `switch:N` components that match the shape, each paired with its N. */
 function switches<T>(components: Components, shape: z.ZodType<T>): [string, T][] {
   return Object.entries(components).flatMap(([key, component]) => {
     const id = /^switch:(\d{1,3})$/.exec(key)?.[1]

@@ -31,7 +31,7 @@ export const setup: DeviceSetup = {
     ]
     return { ok: true, value }
   },
-  // Every generation announces its web server as shellyMODEL-ID; only Gen 2 and later say `gen`.
+  // Every generation announces its web server as shellyMODEL-ID. Only Gen 2 and later include `gen`.
   search: (network) =>
     searchMdns(network, '_http._tcp.local', ({ instance, txt }) => {
       const model = /^(shelly.*)-[0-9a-f]+$/i.exec(instance)?.[1]
@@ -41,7 +41,9 @@ export const setup: DeviceSetup = {
 
 type WebInterface = { port?: number; https?: true; tls?: { fingerprint: string }; generation: number }
 
-/** Finds out whether the device serves HTTPS, and learns its certificate. Failures are left to the reading that follows. */
+/**
+ * Detects whether the device serves HTTPS and fetches its certificate. The reading that follows reports any failure.
+ */
 async function webInterfaceOf({ address, port, overrides }: SetupTarget): Promise<WebInterface> {
   const plain = { port, generation: 0 }
   if (!isNetworkAddress(address)) return plain
@@ -52,7 +54,7 @@ async function webInterfaceOf({ address, port, overrides }: SetupTarget): Promis
     const redirected = answer.ok ? httpsPortOf(answer) : undefined
     if (answer.ok && redirected === undefined)
       return { port, generation: Number(parseJsonObject(answer.text)?.gen ?? 1) }
-    // Keys from `--set` replace ours, so with these two the driver is left to follow the redirect.
+    // Keys from `--set` override the detected ones, so in these two cases the driver has to follow the redirect itself.
     const isFixed = overrides.https === false || (redirected !== undefined && overrides.port !== undefined)
     if (isFixed || (!answer.ok && answer.code === 'timeout')) return plain
     securePort = redirected ?? securePort

@@ -18,12 +18,13 @@ import {
 } from '../verified-device.ts'
 import type { TasmotaSettings } from './driver.ts'
 
-// Source: Tasmota's CmndStatus, CmndTimedPower (added in 13.3.0.4), HandleHttpCommand and HttpCheckPriviledgedAccess.
-// OpenBeken imitates this API, and answers `{}` to every command that it does not know (JSON_ProcessCommandReply).
+// This driver is based on Tasmota's CmndStatus, CmndTimedPower (added in 13.3.0.4), HandleHttpCommand and
+// HttpCheckPriviledgedAccess. OpenBeken imitates this API but returns `{}` for every unknown command
+// (JSON_ProcessCommandReply).
 
 const fields = z.record(z.string(), z.unknown())
 
-/** A bit for each relay, as a number or as binary digits. */
+/** A bit mask with one bit per relay, given as a number or as binary digits. */
 const bits = z.union([
   z.int(),
   z
@@ -32,19 +33,21 @@ const bits = z.union([
     .transform((digits) => Number.parseInt(digits, 2)),
 ])
 
-/** The answer to `PulseTime`. Old firmware reports only the first relay. */
+/** The response to `PulseTime`. Old firmware reports only the first relay. */
 const pulseTimes = z.union([
   z.object({ PulseTime: z.object({ Set: z.array(z.number()) }) }).transform(({ PulseTime }) => PulseTime.Set),
   z.object({ PulseTime1: z.object({ Set: z.number() }) }).transform(({ PulseTime1 }) => [PulseTime1.Set]),
 ])
 
-/** What `PulseTime` has shown. Every Tasmota knows that command, so an empty answer comes from other firmware. */
+/**
+ * The result of querying `PulseTime`. Every Tasmota version supports it, so an empty response indicates other firmware.
+ */
 type Pulses = { readonly times: readonly number[]; readonly isIgnored: boolean }
 
 const status = z.object({
   Status: z.object({
     FriendlyName: z.array(z.unknown()).catch([]),
-    // It serves where `StateText` has replaced ON and OFF.
+    // The bit mask is needed if `StateText` has replaced the words ON and OFF.
     Power: bits,
     PowerLock: bits.catch(0),
     PowerOnState: z.int().optional().catch(undefined),
@@ -64,7 +67,10 @@ export function createTasmota(name: string, settings: TasmotaSettings): PowerDev
   return new VerifiedDevice(facts, new TasmotaProtocol(settings))
 }
 
-/** The timer is `TimedPower`, which can only turn on here. `PulseTime` is never used: it is saved, and turns a relay off. */
+/**
+ * Controls a Tasmota device. The timer is `TimedPower`, which is used only to turn an outlet back on. `PulseTime` is
+ * never set, because it is persistent and turns a relay off.
+ */
 class TasmotaProtocol implements DeviceProtocol {
   readonly #settings: TasmotaSettings
   #pulses: Pulses = { times: [], isIgnored: false }
@@ -95,7 +101,7 @@ class TasmotaProtocol implements DeviceProtocol {
     return sent.ok ? DONE : sent
   }
 
-  /** The timer travels with the OFF. Clearing it shows whether this firmware has one. */
+  /** Checks that the firmware has a timer by clearing it. The timer itself is set by the OFF command. */
   async arm(outlet: string, seconds: number, call: Call): Promise<Outcome<void>> {
     if (seconds * 1000 >= 2 ** 31) return failed('not-supported', 'its timer cannot run that long')
     return this.disarm(outlet, call)
@@ -104,12 +110,12 @@ class TasmotaProtocol implements DeviceProtocol {
   async disarm(outlet: string, call: Call): Promise<Outcome<void>> {
     const cleared = await this.#command(`TimedPower${outlet}`, call)
     if (!cleared.ok) return cleared
-    // Firmware that ignores `TimedPower` would also ignore the OFF that travels with it.
+    // Firmware that ignores `TimedPower` would also ignore an OFF that is sent with it.
     const isKnown = Object.keys(cleared.value).some((key) => /^TimedPower/i.test(key))
     return isKnown ? DONE : failed('not-supported', 'it ignores the command TimedPower')
   }
 
-  /** Without a value, `PulseTime` only reports. A failure keeps the last answer: it must not stand in the way of an ON. */
+  /** Queries `PulseTime` without changing it. On failure the previous result is kept, so that an ON is not blocked. */
   async #readPulses(call: Call): Promise<void> {
     const answer = await this.#command('PulseTime', call)
     if (!answer.ok) return
@@ -122,14 +128,14 @@ class TasmotaProtocol implements DeviceProtocol {
     const origin = originOf(address, port)
     const login = password === undefined ? {} : { user: username, password: password.reveal() }
     const query = Object.entries({ ...login, cmnd }).map(([key, value]) => `${key}=${encodeURIComponent(value)}`)
-    // With "HTTP API enable" off, Tasmota answers only requests that name it as their referrer.
+    // With "HTTP API enable" off, Tasmota accepts only requests that name the device as their referrer.
     const request = { url: `${origin}/cm?${query.join('&')}`, headers: { referer: `${origin}/` }, timeoutMs }
     const refused =
       password === undefined ? 'it asks for a login: set `password`' : 'it refuses the login: check `password`'
     const answer = jsonOf(await httpRequest(request, call), fields, call, refused)
     if (!answer.ok) return answer
     const warning = deviceText(answer.value.WARNING)
-    // Older firmware refuses a login with status 200.
+    // Older firmware rejects a login with status 200.
     if (warning?.includes('password=')) return failed('credentials-refused', refused)
     if (warning !== undefined) return failed('refused', `it says: ${warning}`, call.mayLeave !== undefined)
     if (answer.value.Command === undefined) return answer
@@ -147,7 +153,7 @@ function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>, pu
     return {
       outlet: String(index + 1),
       state: isOn ? 'on' : 'off',
-      // One meter for a whole strip says nothing about an outlet.
+      // A single meter for a whole strip cannot be attributed to one outlet.
       watts: meters.length === relays.length ? meters[index] : undefined,
       alias: deviceText(Status.FriendlyName[index]),
       faults: faultsOf(Status, pulses, index),
@@ -155,7 +161,10 @@ function outletsOf({ Status, StatusSNS, StatusSTS }: z.output<typeof status>, pu
   })
 }
 
-/** `PowerOnState`: 0 off, 1 on, 2 toggle, 3 as saved, 4 on and locked, 5 on after `PulseTime`, which it inverts. */
+/**
+ * Returns the relay's faults. `PowerOnState` is 0 for off, 1 for on, 2 for toggle, 3 for the saved state, 4 for locked
+ * on, and 5 for on after an inverted `PulseTime`.
+ */
 function faultsOf(settings: z.output<typeof status>['Status'], pulses: Pulses, index: number): OutletReading['faults'] {
   const { PowerLock, PowerOnState, SaveState } = settings
   const isLocked = ((PowerLock >>> index) & 1) === 1

@@ -13,10 +13,10 @@ const schema = z.strictObject({
 
 export type TasmotaSettings = z.output<typeof schema>
 
-/** Power1 to Power32. Power0 means every relay at once, so no host may name it. */
+/** The valid outlets are Power1 to Power32. Power0 is excluded because it switches every relay at once. */
 const RELAYS = Array.from({ length: 32 }, (_, index) => String(index + 1))
 
-/** Plugs and strips that run Tasmota, by its HTTP commands: no MQTT broker is involved. */
+/** The power driver for plugs and strips that run Tasmota. It uses HTTP commands and needs no MQTT broker. */
 export const tasmotaDriver = {
   driver: 'tasmota',
   schema,

@@ -17,7 +17,7 @@ const folder = import.meta.dirname
 const cases = readdirSync(folder).filter((name) => name.endsWith('.yml'))
 const OPTIONS = { deadMan: 'Watchdog', relays: [] }
 
-/** `AMTOOL_FILES=20000` digs deeper, `AMTOOL_SEED=7` begins elsewhere. */
+/** Set `AMTOOL_FILES=20000` to test more files, or `AMTOOL_SEED=7` to test different ones. */
 const FILES = Number(process.env.AMTOOL_FILES ?? 200)
 const SEED = Number(process.env.AMTOOL_SEED ?? 1)
 const AT_ONCE = 200
@@ -28,7 +28,9 @@ function amtool(...args: string[]) {
   return spawnSync(found.path, args, { encoding: 'utf8', maxBuffer: 1 << 28 })
 }
 
-/** What amtool has against each file; undefined where it takes it. One that it chokes on is refused, too. */
+/**
+ * Returns amtool's error for each file, or undefined if it accepts the file. A file that crashes it counts as rejected.
+ */
 function refusedByAmtool(files: readonly string[]): ReadonlyMap<string, string | undefined> {
   const { stdout } = amtool('check-config', ...files)
   const said = /^Checking '(.*?)' {2}(SUCCESS|FAILED: [\s\S]*?)$(?=\n\n|\nFound|\nChecking)/gm
@@ -41,7 +43,7 @@ function refusedByAmtool(files: readonly string[]): ReadonlyMap<string, string |
   return new Map([...refusedByAmtool(files.slice(0, half)), ...refusedByAmtool(files.slice(half))])
 }
 
-/** What an Alertmanager 0.25 has against a text, as we see it. */
+/** Returns the error that the checker predicts for Alertmanager 0.25, if any. */
 function refusedByUs(text: string): string | undefined {
   const read = readAlertmanager(text, 'alertmanager.yml')
   if (!read.ok) return read.sentence
@@ -68,7 +70,7 @@ describe.skipIf(reason)('amtool agrees', () => {
 
   let verdicts: ReturnType<typeof refusedByAmtool> | undefined
 
-  it.each(cases)('on %s', (name) => {
+  it.each(cases)('amtool agrees with the checker on %s', (name) => {
     const file = join(folder, name)
     const text = readFileSync(file, 'utf8')
     verdicts ??= refusedByAmtool(cases.map((each) => join(folder, each)))
@@ -87,7 +89,9 @@ describe.skipIf(reason)('amtool agrees', () => {
   })
 
   const patienceMs = 60_000 + FILES * 100
-  it(`on ${FILES} generated files, most of them almost right (seed ${SEED})`, { timeout: patienceMs }, () => {
+  it(`amtool agrees with the checker on ${FILES} generated, mostly near-valid files (seed ${SEED})`, {
+    timeout: patienceMs,
+  }, () => {
     const counts = { refused: 0, taken: 0 }
     for (let from = 0; from < FILES; from += AT_ONCE) {
       const texts = new Map(
@@ -104,11 +108,11 @@ describe.skipIf(reason)('amtool agrees', () => {
         if ((ours === undefined) !== (theirs === undefined)) expect({ text, ours }).toEqual({ text, ours: theirs })
       }
     }
-    // Files that are all of one kind would prove nothing.
+    // The comparison is meaningful only if there are both valid and invalid files.
     expect(Math.min(counts.refused, counts.taken)).toBeGreaterThan(FILES / 5)
   })
 
-  it('that the receiver to paste is one, with any addresses', () => {
+  it('amtool accepts the suggested receiver with any relay addresses', () => {
     for (const [a, b, deadMan] of [
       [undefined, undefined, 'Watchdog'],
       ['http://10.0.0.7:8000', 'https://relay.example.org/watchdog/hooks/alertmanager', 'It\'s "dead" \\'],

@@ -1,6 +1,6 @@
 import { STRUCTURES } from '../../../src/alertmanager/grammar/structures.ts'
 
-/** YAML that a value of each type may be written as: what is right, and what is almost right. */
+/** Sample YAML values for each type. The first table has valid values, and the second has nearly valid ones. */
 const RIGHT: Readonly<Record<string, readonly string[]>> = {
   text: ['x', "'a b'", '0123', 'yes', '"null"', '12:30', '1.5', "'{{ .Status }}'"],
   flag: ['true', 'false', 'yes', 'Off', 'y', 'null'],
@@ -108,7 +108,7 @@ const MATCHERS = {
   ],
 }
 
-/** A stream of numbers from 0 to 1 that is the same for the same seed (mulberry32). */
+/** Returns a seeded generator of pseudo-random numbers from 0 to 1 (mulberry32). */
 function numbers(seed: number): () => number {
   let state = seed
   return () => {
@@ -119,14 +119,14 @@ function numbers(seed: number): () => number {
   }
 }
 
-/** An alertmanager.yml, most often right or wrong in one place. The same seed makes the same file. */
+/** Generates an alertmanager.yml that is usually valid or has a single mistake. The same seed gives the same file. */
 export function generateConfiguration(seed: number): string {
   return new Generator(seed).file()
 }
 
 class Generator {
   readonly #next: () => number
-  /** How many things may still be wrong. */
+  /** The number of mistakes that may still be introduced. */
   #slips: number
 
   constructor(seed: number) {
@@ -176,7 +176,7 @@ class Generator {
     return { [name]: this.#value(type) }
   }
 
-  /** What is demanded, and a part of the rest. */
+  /** Generates the required keys of a structure and a random share of the optional ones. */
   #some(name: string, share: number, without: readonly string[] = []): Record<string, string> {
     const { keys, needs = [] } = STRUCTURES[name] as (typeof STRUCTURES)[string]
     const wanted = new Set(needs.filter(() => !this.#slip(0.05)).map((group) => group.split(' ')[0]))
@@ -194,7 +194,7 @@ class Generator {
     return made
   }
 
-  /** Keys that exclude each other seldom meet. */
+  /** Resolves most conflicts between keys, so that mutually exclusive ones rarely appear together. */
   #untangle(name: string, made: Record<string, string>): void {
     for (const group of STRUCTURES[name]?.onlyOne ?? []) {
       const others = group.split(' ').filter((key) => key in made)

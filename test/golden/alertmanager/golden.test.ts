@@ -9,8 +9,8 @@ import { renderCheck } from '../../../src/cli/render/alertmanager.ts'
 import { painter } from '../../../src/cli/text/paint.ts'
 
 /**
- * Each `CASE.yml` is checked, and what an operator reads is compared with `CASE.txt`. Lines `# relay-a: URL`,
- * `# relay-b: URL` and `# dead-man: NAME` are the options. `UPDATE_GOLDEN=1` writes the answers again.
+ * Each `CASE.yml` is checked, and the output is compared with `CASE.txt`. The lines `# relay-a: URL`, `# relay-b: URL`
+ * and `# dead-man: NAME` set the options. `UPDATE_GOLDEN=1` rewrites the expected output.
  */
 const folder = import.meta.dirname
 const cases = readdirSync(folder)
@@ -30,9 +30,9 @@ function answer(text: string): string {
 }
 
 describe('golden configurations of Alertmanager', () => {
-  it('has enough of them', () => expect(cases.length).toBeGreaterThanOrEqual(40))
+  it('there are at least 40 golden configurations', () => expect(cases.length).toBeGreaterThanOrEqual(40))
 
-  it.each(cases)('%s', (name) => {
+  it.each(cases)('the findings for %s match the golden file', (name) => {
     const actual = answer(readFileSync(join(folder, `${name}.yml`), 'utf8'))
     const expectedFile = join(folder, `${name}.txt`)
     if (process.env.UPDATE_GOLDEN === '1') writeFileSync(expectedFile, actual)
@@ -40,9 +40,9 @@ describe('golden configurations of Alertmanager', () => {
     expect(actual).not.toContain('hunter2')
   })
 
-  it('has every trap in it', () => {
+  it('the golden files cover every finding code', () => {
     const all = cases.map((name) => readFileSync(join(folder, `${name}.txt`), 'utf8')).join('')
-    // These two are found by asking.
+    // Only probing can produce these two findings.
     const asked = ['url-redirects', 'url-unreachable']
     expect(FINDING_CODES.filter((code) => !asked.includes(code) && !all.includes(` ${code}: `))).toEqual([])
   })

@@ -12,7 +12,7 @@ import { FenceDevice } from '../device.ts'
 import type { IpmiSettings } from './driver.ts'
 import { Ipmitool } from './ipmitool.ts'
 
-/** As raw bytes: how `mc guid` prints them depends on the version of ipmitool. */
+/** The GUID is requested as raw bytes, because the output of `mc guid` depends on the ipmitool version. */
 const GET_SYSTEM_GUID = ['raw', '0x06', '0x37']
 
 export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
@@ -28,8 +28,8 @@ export function createIpmi(name: string, settings: IpmiSettings): PowerDevice {
 }
 
 /**
- * The agent switches. Reading is left to the ipmitool that it runs: the agent reports no identity, cannot tell a wrong
- * password from a dead BMC, and starts Python for each question.
+ * Switches with the fence agent but reads with ipmitool directly. The agent reports no identity, cannot distinguish a
+ * wrong password from a dead BMC, and starts Python for every query.
  */
 class Ipmi implements DeviceProtocol {
   readonly #settings: IpmiSettings
@@ -58,7 +58,10 @@ class Ipmi implements DeviceProtocol {
     return this.#agent().send(state, '', signal)
   }
 
-  /** The GUID is optional. Only a BMC that says that it has none is known by its address instead. */
+  /**
+   * Returns the system GUID, which is optional in IPMI. The address is used only if the BMC reports that it has no
+   * GUID.
+   */
   async #readId(signal: AbortSignal): Promise<Outcome<string>> {
     const { address, port } = this.#settings
     const answer = await this.#ipmitool.ask(GET_SYSTEM_GUID, signal)
@@ -69,7 +72,9 @@ class Ipmi implements DeviceProtocol {
       : failed('malformed-answer', 'its GUID is unreadable')
   }
 
-  /** A missing or broken agent is to show at a check, not when a host has to be recovered. */
+  /**
+   * Verifies that the agent works, so that a broken agent is found by a routine check rather than during a recovery.
+   */
   async #checkAgent(signal: AbortSignal): Promise<Outcome<unknown>> {
     const { agent } = this.#settings
     if (!existsSync(agent)) {
@@ -94,7 +99,7 @@ class Ipmi implements DeviceProtocol {
       cipher: this.#ipmitool.cipher,
       privlvl: privilege,
       ipmitool_path: ipmitool,
-      // The state is read back anyway.
+      // The agent need not wait, because the state is read back anyway.
       power_wait: 0,
     }
     return new FenceDevice('bmc', { agent, options, plugOption: 'plug', timeout })

@@ -26,7 +26,7 @@ const schema = z.strictObject({
 
 export type IpmiSettings = z.output<typeof schema>
 
-/** The power of one server by IPMI 2.0: `fence_ipmilan` with the options that most BMCs need. */
+/** The power driver for one server over IPMI 2.0. It runs `fence_ipmilan` with the options that most BMCs need. */
 export const ipmiDriver = {
   driver: 'ipmi',
   schema,

@@ -5,17 +5,20 @@ import { LoginPause } from '../../login-pause.ts'
 import { failed } from '../../verified-device.ts'
 import type { IpmiSettings } from './driver.ts'
 
-/** Left to itself ipmitool asks the BMC for its suites, which costs ten seconds with one that does not answer that. */
+/**
+ * The suites to try. Without one, ipmitool queries the BMC for its suites, which takes 10 s if the BMC ignores the
+ * query.
+ */
 const USUAL_CIPHERS = [3, 17]
 const MAX_PASSWORD_BYTES = 20
 const LACKS_PRIVILEGE = 'its user lacks the privilege to control power, or the cipher suite is limited to a lower one'
 
-/** What ipmitool 1.8.19 prints with `-v`; it exits with 1 for all of them. */
+/** The error messages that ipmitool 1.8.19 prints with `-v`. It exits with 1 for all of them. */
 const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   [/RAKP 2 HMAC is invalid/, 'credentials-refused', 'it refuses the password'],
   [/unauthorized name/, 'credentials-refused', 'it does not know the username'],
   [/insufficient resources/, 'refused', 'it has no free session'],
-  // No user is named when a session is opened, so "invalid role" at that step is about the suite.
+  // No user is named when a session is opened, so "invalid role" at that step refers to the cipher suite.
   [
     /Error in open session response|invalid \w+ algorithm|no matching cipher suite|is not what we requested/,
     'protocol-unsupported',
@@ -28,7 +31,7 @@ const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
     'no reply: check the address, and that IPMI over LAN is enabled in the BMC',
   ],
   [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'it does not offer the command'],
-  // It has answered the greeting, or the line above about no reply would have matched.
+  // The BMC responded to the first message, because otherwise the "no reply" pattern above would have matched.
   [
     /Unable to establish IPMI v2/,
     'protocol-unsupported',
@@ -36,16 +39,16 @@ const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
   ],
 ]
 
-/** A BMC keeps a highest privilege for each suite, so a refused privilege may be granted with the other one. */
+/** Reports whether another cipher suite might work. A BMC limits the privilege level separately for each suite. */
 function mayBeTheSuite(answer: Outcome<string>): boolean {
   return !answer.ok && (answer.error.code === 'protocol-unsupported' || answer.error.sentence === LACKS_PRIVILEGE)
 }
 
-/** Asks a BMC questions, and learns its cipher suite. The password is passed in the environment. */
+/** Queries a BMC with ipmitool and detects its cipher suite. The password is passed in the environment. */
 export class Ipmitool {
   readonly #settings: IpmiSettings
   readonly #pause = new LoginPause(() => performance.now())
-  /** The suite that worked last. */
+  /** The cipher suite that worked most recently. */
   cipher: number
 
   constructor(settings: IpmiSettings) {
@@ -53,7 +56,7 @@ export class Ipmitool {
     this.cipher = settings.cipher ?? (USUAL_CIPHERS[0] as number)
   }
 
-  /** The standard output of `ipmitool COMMAND`. */
+  /** Runs `ipmitool COMMAND` and returns its standard output. */
   async ask(command: readonly string[], signal: AbortSignal): Promise<Outcome<string>> {
     const password = this.#settings.password.reveal()
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
@@ -79,7 +82,7 @@ export class Ipmitool {
 
   async #run(command: readonly string[], password: string, signal: AbortSignal): Promise<Outcome<string>> {
     const { ipmitool, address, port, username, privilege, timeout } = this.#settings
-    // It greets in two ways, each twice, and waits longer each time.
+    // ipmitool tries two kinds of opening request, each twice, and waits longer each time.
     const retrySeconds = Math.max(1, Math.floor(timeout / 7000))
     const options = {
       I: 'lanplus',

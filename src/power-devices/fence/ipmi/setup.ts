@@ -2,7 +2,10 @@ import type { DeviceSetup, FoundDevice, Outcome, SearchedNetwork } from '../../.
 import { searchByUdp } from '../../udp-search.ts'
 import { failed } from '../../verified-device.ts'
 
-/** RMCP's presence ping, which needs no login, and the start of its pong. Tried against OpenIPMI's ipmi_sim. */
+/**
+ * The RMCP presence ping, which needs no login, and the start of its pong. Both were tested against OpenIPMI's
+ * ipmi_sim.
+ */
 const PING = Buffer.from('0600ff06000011be80000000', 'hex')
 const PONG = Buffer.from('06000011be40', 'hex')
 const ENTITIES_AT = 20

@@ -2,23 +2,23 @@ import type { DeviceErrorCode, OutletReading } from '../../../ports/power-device
 
 export type JsonObject = Readonly<Record<string, unknown>>
 
-/** One outlet of a strip. A command with no child, or with more than one, cannot be written. */
+/** One outlet of a strip. The type makes it impossible to address no child or several children. */
 export type ChildTarget = { readonly kind: 'child'; readonly childId: string }
 
-/** `plug`: a device that has described itself as one relay with no children. */
+/** The target of a command. `plug` is a device that reported a single relay and no children. */
 export type Target = ChildTarget | { readonly kind: 'plug' }
 
-/** `refused` is the device's own error; `busy` is one that a new session may not get. */
+/** A parsed reply. `refused` is an error from the device, and `busy` is an error that a new session may avoid. */
 export type Answer =
   | { readonly kind: 'answer'; readonly value: JsonObject }
   | { readonly kind: 'refused'; readonly code: DeviceErrorCode; readonly errorCode: number; readonly words: string }
   | { readonly kind: 'busy'; readonly errorCode: number }
   | { readonly kind: 'malformed'; readonly odd: string; readonly otherDialect?: boolean }
 
-/** A question to the device, and how to read its reply. */
+/** A request to the device, with the parser for its reply. */
 export type Message = {
   readonly text: string
-  /** Whether it changes anything in the device, so that a lost answer leaves a doubt. */
+  /** Whether the request changes the device's state, so that a lost reply leaves the outcome unknown. */
   readonly changes: boolean
   read(reply: JsonObject): Answer
 }
@@ -26,12 +26,12 @@ export type Message = {
 export type QueryFailure = {
   readonly ok: false
   readonly code: DeviceErrorCode
-  /** What happened, without a full stop. */
+  /** The description of the failure, without a trailing full stop. */
   readonly what: string
   readonly mayHaveLanded: boolean
-  /** The device's own error, where it answered with one. */
+  /** The error code that the device returned, if any. */
   readonly errorCode?: number
-  /** The reply was in the other dialect: the message was not understood. */
+  /** Whether the device replied in the other dialect, which means that it did not understand the request. */
   readonly otherDialect?: boolean
 }
 
@@ -44,7 +44,7 @@ export const failed = (code: DeviceErrorCode, what: string, mayHaveLanded = fals
   mayHaveLanded,
 })
 
-/** An outlet as the device reports it, with the address for commands to it. */
+/** An outlet as the device reports it, with the target for commands to it. */
 export type Outlet = {
   readonly outlet: string
   readonly state: OutletReading['state']
@@ -58,7 +58,7 @@ export type Sysinfo = {
   readonly model: string
   readonly firmware?: string
   readonly alias?: string
-  /** Whether it says that it has a meter; true where it says nothing of its features. */
+  /** Whether the device has an energy meter. It is assumed to have one if it does not list its features. */
   readonly metered: boolean
   readonly outlets: readonly Outlet[]
 }
@@ -67,28 +67,28 @@ export type Ask = (message: Message) => Promise<Result<JsonObject>>
 
 export type Meter = { message(target: Target): Message; watts(answer: JsonObject): number | undefined }
 
-/** The JSON that a family of devices speaks, whatever transport carries it. */
+/** The JSON protocol of a family of devices, independent of the transport. */
 export type Dialect = {
-  /** Asks the device what it is. */
+  /** Returns the request for the device's description. */
   greeting(): Message
-  /** Reads the answer to the greeting, and asks for what that leaves out. */
+  /** Parses the device's description and requests any details that it lacks. */
   describe(answer: JsonObject, ask: Ask): Promise<Result<Sysinfo>>
   relay(target: Target, state: 'on' | 'off'): Message
-  /** The ways to ask for watts, the most exact first. */
+  /** The methods for reading watts, starting with the most precise. */
   readonly meters: readonly Meter[]
   readonly timers: {
     clear(target: Target): Message
-    /** A rule that turns the outlet on after `seconds`. An outlet holds one rule. */
+    /** Returns the request for a rule that turns the outlet on after `seconds`. An outlet holds one rule. */
     add(target: Target, seconds: number): Message
     list(target: Target): Message
-    /** Whether the list holds a live rule that turns on; undefined where it does not say. */
+    /** Reports whether the list has an active rule that turns the outlet on, or undefined if that is unclear. */
     turnsOn(list: JsonObject): boolean | undefined
-    /** The errors of `add` that may mean that a rule is there already. */
+    /** The error codes of `add` that may mean that a rule already exists. */
     readonly fullCodes: readonly number[]
   }
 }
 
-/** Why a device of this type (`SMART.TAPOBULB`, `IOT.SMARTPLUGSWITCH`) cannot feed a host; undefined where it can. */
+/** Returns why a device of this type (such as `SMART.TAPOBULB`) cannot power a host, or undefined if it can. */
 export function whyNoSwitch(type: string): string | undefined {
   if (/PLUG|SWITCH/i.test(type)) return undefined
   const kind = /bulb|camera|hub|doorbell|chime/.exec(type.toLowerCase())?.[0] ?? `device of type ${tame(type)}`
@@ -100,7 +100,7 @@ export const wattsOf = (value: unknown, unitsPerWatt: number): number | undefine
 
 const MAX_TEXT_CHARACTERS = 64
 
-/** Text from the network made fit for a terminal and a log: one line, no control characters, of bounded length. */
+/** Sanitizes text from the network for terminals and logs: one line of limited length without control characters. */
 export function tame(text: string): string {
   const line = text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ').trim()
   return [...line].slice(0, MAX_TEXT_CHARACTERS).join('')

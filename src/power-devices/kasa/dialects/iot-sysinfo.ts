@@ -10,8 +10,8 @@ export type ParsedSysinfo =
 const CHILD_ID = /^[0-9A-Za-z_-]+$/
 
 /**
- * The full id of a child. It is usually the device's id followed by two digits; firmware 1.1.2 has been seen with the
- * two digits alone, which are completed here, once.
+ * Returns the target with a child's full ID, which is usually the device ID followed by two digits. Firmware 1.1.2 has
+ * been seen to report only the two digits, in which case the device ID is prepended.
  */
 export function childTarget(deviceId: string, id: string): ChildTarget {
   assert.match(id, CHILD_ID)
@@ -20,7 +20,7 @@ export function childTarget(deviceId: string, id: string): ChildTarget {
 
 const isChildId = (id: string): boolean => CHILD_ID.test(id)
 
-/** Never taken for a plug, whatever an answer leaves out: a command without context may switch all of it. */
+/** These models are never treated as plugs, because a command without a context may switch all their outlets. */
 const STRIP_MODEL = /^(?:HS107|HS300|KP200|KP303|KP400|EP40)/i
 
 const text = z.string().optional().catch(undefined)
@@ -42,8 +42,8 @@ type Shape = z.infer<typeof shape>
 const stateOf = (value: unknown): OutletReading['state'] => (value === 1 ? 'on' : value === 0 ? 'off' : 'unknown')
 
 /**
- * Reads the answer of `system.get_sysinfo`: tolerant of what it need not know, strict about what a command relies on
- * (the device's id, and children that are complete and distinct). Outlets are numbered from 0.
+ * Parses the reply to `system.get_sysinfo`. It is strict about the fields that commands rely on (the device ID and a
+ * complete list of distinct children) and lenient about the rest. Outlets are numbered from 0.
  */
 export function parseSysinfo(answer: unknown): ParsedSysinfo {
   const parsed = shape.safeParse(answer)
@@ -84,7 +84,7 @@ function stripOutlets(info: Shape): Outlet[] | string {
   }))
 }
 
-/** An id ends in the number of its socket: where all do, that counts, not the place in a list that may be shuffled. */
+/** Sorts children by the socket number at the end of their IDs, if all have one, because the list order may vary. */
 function inSlotOrder<T extends { readonly target: { readonly childId: string } }>(
   children: readonly T[],
 ): readonly T[] {

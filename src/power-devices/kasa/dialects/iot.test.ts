@@ -27,24 +27,24 @@ describe('messages', () => {
     )
   })
 
-  test('a plug has no context', () => {
+  test('a command to a plug has no context', () => {
     expect(relayMessage({ kind: 'plug' }, 'on').text).toBe('{"system":{"set_relay_state":{"state":1}}}')
   })
 
-  test('a short id is completed, a full one never again', () => {
+  test('a short child ID is completed, and a full one is left unchanged', () => {
     expect(target('04').childId).toBe(`${deviceId}04`)
     expect(target(`${deviceId}04`).childId).toBe(`${deviceId}04`)
     expect(childTarget(deviceId, target('04').childId).childId).toBe(`${deviceId}04`)
   })
 
-  test('an id that could break out of its place is no id', () => {
+  test('a child ID that could inject JSON is rejected', () => {
     expect(() => target('"],"x":["')).toThrow()
     expect(() => target('')).toThrow()
   })
 })
 
 describe('get_sysinfo', () => {
-  test('a strip, numbered from 0', () => {
+  test('the outlets of a strip are numbered from 0', () => {
     const children = ids.map((id, index) => ({ id, alias: `a${index}`, state: index % 2 }))
     const parsed = parseSysinfo(
       strip(children, { child_num: 3, alias: 'rack', hw_ver: '2.0', sw_ver: '1.1.2', feature: 'TIM:ENE' }),
@@ -60,12 +60,12 @@ describe('get_sysinfo', () => {
     ])
   })
 
-  test('two-digit ids and full ids address the same', () => {
+  test('two-digit IDs and full IDs address the same children', () => {
     expect(childIds(strip([{ id: '00' }, { id: '01' }, { id: '02' }]))).toEqual(ids)
     expect(childIds(strip(ids.map((id) => ({ id }))))).toEqual(ids)
   })
 
-  test('a list out of order is put in the order of its sockets', () => {
+  test('children are sorted by socket number', () => {
     expect(childIds(strip([{ id: ids[2] }, { id: ids[0] }, { id: ids[1] }]))).toEqual(ids)
     expect(childIds(strip([{ id: 'AB17' }, { id: 'AB09' }]))).toEqual(['AB17', 'AB09'])
   })
@@ -75,12 +75,12 @@ describe('get_sysinfo', () => {
     expect(parsed.ok && parsed.value.outlets.map(({ state }) => state)).toEqual(['unknown', 'unknown', 'unknown'])
   })
 
-  test('what it need not know may be missing or odd', () => {
+  test('optional sysinfo fields may be missing or invalid', () => {
     const parsed = parseSysinfo({ deviceId, relay_state: 1, model: 7, alias: null, feature: 3 })
     expect(parsed).toMatchObject({ ok: true, value: { model: 'unknown model', metered: true } })
   })
 
-  test('no meter where the features leave it out', () => {
+  test('a device has no meter if its features do not list one', () => {
     expect(parseSysinfo({ deviceId, relay_state: 1, feature: 'TIM' })).toMatchObject({ value: { metered: false } })
   })
 
@@ -102,23 +102,23 @@ describe('get_sysinfo', () => {
     ['a bulb', { deviceId, model: 'LB130' }],
     ['nothing', undefined],
     ['a list', []],
-  ])('%s is malformed, never a plug', (_, info) => {
+  ])('%s is malformed and is never treated as a plug', (_, info) => {
     expect(parseSysinfo(info)).toMatchObject({ ok: false, odd: expect.any(String) })
   })
 })
 
-describe('answers', () => {
+describe('replies', () => {
   const relay = relayMessage(target('00'), 'on')
 
   test.each([
     ['in the method', { system: { set_relay_state: { err_code: -14, err_msg: 'entry not exist' } } }, -14],
     ['in the module', { system: { err_code: -1, err_msg: 'module not support' } }, -1],
     ['at the top', { err_code: -3 }, -3],
-  ])('an error %s', (_, reply, errorCode) => {
+  ])('an error %s is reported as a rejection', (_, reply, errorCode) => {
     expect(relay.read(reply)).toMatchObject({ kind: 'refused', errorCode })
   })
 
-  test('success', () => {
+  test('a reply with error code 0 is a success', () => {
     expect(relay.read({ system: { set_relay_state: { err_code: 0 } } })).toMatchObject({ kind: 'answer' })
   })
 
@@ -132,7 +132,7 @@ describe('answers', () => {
     expect(relay.read(reply)).toMatchObject({ kind: 'malformed' })
   })
 
-  test('a read needs no error code', () => {
+  test('a reply to a read needs no error code', () => {
     expect(sysinfoMessage().read({ system: { get_sysinfo: { deviceId } } })).toMatchObject({ kind: 'answer' })
   })
 
@@ -143,11 +143,11 @@ describe('answers', () => {
     [{ power: -1 }, undefined],
     [{ power: 'lots' }, undefined],
     [{}, undefined],
-  ])('watts of %j', (answer, watts) => {
+  ])('the watts in %j are parsed', (answer, watts) => {
     expect(parseWatts(answer)).toBe(watts)
   })
 
-  test('rules that turn on', () => {
+  test('only an enabled turn-on rule counts as a timer', () => {
     expect(holdsTurnOnRule({ rule_list: [{ enable: 1, act: 1 }] })).toBe(true)
     expect(holdsTurnOnRule({ rule_list: [{ enable: 0, act: 1 }] })).toBe(false)
     expect(holdsTurnOnRule({ rule_list: [{ enable: 1, act: 0 }] })).toBe(false)
@@ -155,12 +155,12 @@ describe('answers', () => {
     expect(holdsTurnOnRule({})).toBeUndefined()
   })
 
-  test('only objects are replies', () => {
+  test('only JSON objects are accepted as replies', () => {
     expect(parseJsonObject('{"a":1}')).toEqual({ a: 1 })
     for (const text of ['', '[]', 'null', '"x"', '{"a":', '\u0000']) expect(parseJsonObject(text)).toBeUndefined()
   })
 
-  test('text from a device cannot reach into a terminal', () => {
+  test('terminal escapes are removed from device text', () => {
     expect(tame('\u001b[31mred\u0007\nline')).toBe('[31mred  line')
     expect(tame('x'.repeat(500))).toHaveLength(64)
   })

@@ -14,7 +14,7 @@ import {
 } from './dialect.ts'
 import { parseSysinfo } from './iot-sysinfo.ts'
 
-/** `module not support`, `member not support`, and `entry not exist` for a child that is not there. */
+/** These codes mean `module not support`, `member not support` and `entry not exist` (an unknown child). */
 const CODE_OF: Readonly<Record<number, DeviceErrorCode>> = {
   [-1]: 'not-supported',
   [-2]: 'not-supported',
@@ -29,7 +29,7 @@ function message(
   changes: boolean,
 ): Message {
   const body = { [module]: { [method]: parameters } }
-  // One child a command: with several, hardware 2.0 switches only the first and reports success.
+  // Each command addresses one child. Given several, hardware 2.0 switches only the first and reports success.
   const addressed = typeof target === 'object' && target.kind === 'child'
   const whole = addressed ? { context: { child_ids: [target.childId] }, ...body } : body
   return { text: JSON.stringify(whole), changes, read: (reply) => answerTo({ module, method, changes }, reply) }
@@ -38,8 +38,8 @@ function message(
 export const sysinfoMessage = (): Message => message('device', 'system', 'get_sysinfo', {}, false)
 
 /**
- * Without a context a strip may switch every outlet: hence a target is required, and the one that needs no context is
- * that of a device found to have no children.
+ * Builds a switch command. A strip may switch every outlet if the context is missing, so the context is omitted only
+ * for a device that is known to have no children.
  */
 export function relayMessage(target: Target, state: 'on' | 'off'): Message {
   const built = message(target, 'system', 'set_relay_state', { state: state === 'on' ? 1 : 0 }, true)
@@ -58,7 +58,7 @@ const failing = z.looseObject({
   err_msg: z.unknown().optional(),
 })
 
-/** The part of a reply that answers `message`: the method's object, or the nearest error above it. */
+/** Extracts the method's result from a reply, or the nearest error that encloses it. */
 function answerTo(message: { module: string; method: string; changes: boolean }, reply: JsonObject): Answer {
   const module = record.safeParse(reply[message.module]).data
   const method = record.safeParse(module?.[message.method]).data
@@ -82,7 +82,9 @@ function answerTo(message: { module: string; method: string; changes: boolean },
   return { kind: 'answer', value: method }
 }
 
-/** Watts in the answer of `emeter.get_realtime`: milliwatts, or plain floats from older firmware. */
+/**
+ * Returns the watts in a reply to `emeter.get_realtime`. Newer firmware reports milliwatts, and older firmware watts.
+ */
 export function parseWatts(answer: JsonObject): number | undefined {
   return wattsOf(answer.power_mw, 1000) ?? wattsOf(answer.power, 1)
 }
@@ -91,7 +93,7 @@ const rules = z.looseObject({
   rule_list: z.array(z.looseObject({ enable: z.number().optional(), act: z.number().optional() })),
 })
 
-/** Whether the answer of `count_down.get_rules` holds a live rule that turns on; undefined where it does not say. */
+/** Reports whether a reply to `count_down.get_rules` has an active turn-on rule, or undefined if that is unclear. */
 export function holdsTurnOnRule(answer: JsonObject): boolean | undefined {
   const list = rules.safeParse(answer).data?.rule_list
   return list?.some((rule) => rule.enable !== 0 && rule.act === 1)

@@ -19,7 +19,7 @@ test.each([
   ['has one id twice', [child(1), child(2, 'A101')], 2],
   ['is longer than announced', [child(1), child(2)], 1],
   ['never ends', [child(1)], 1e9],
-])('a list of outlets that %s is refused whole', async (_, list, sum) => {
+])('an outlet list that %s is rejected entirely', async (_, list, sum) => {
   expect(await describe({}, list, sum)).toMatchObject({ code: 'malformed-answer' })
 })
 

@@ -21,19 +21,22 @@ import {
 } from './dialect.ts'
 
 /*
- * Sources: python-kasa at a29d061 (exceptions.py and the recordings in tests/fixtures/smart), and for countdown rules
- * the Rust crate tapo at 6fb8d66.
+ * This dialect is based on python-kasa at a29d061 (exceptions.py and the recordings in tests/fixtures/smart). The
+ * countdown rules are based on the Rust crate tapo at 6fb8d66.
  */
 
 const UNKNOWN_METHOD = -1002
 const WORDS: Readonly<Record<number, string>> = { [UNKNOWN_METHOD]: 'unknown method', [-1008]: 'invalid parameters' }
-/** The session has timed out or expired, the transport is not available or has failed, the device is busy. */
+/**
+ * These errors are transient: the session timed out or expired, the transport is unavailable or failed, or the device
+ * is busy.
+ */
 const PASSING_ERRORS = [9999, -40_401, 1002, 1112, -1301]
 
-/** The largest strip has six. */
+/** This limit is generous, since the largest strip has six outlets. */
 const MAX_CHILDREN = 64
 
-/** Never taken for a plug, whatever it answers: a command to the parent may switch all of it. */
+/** These models are never treated as plugs, because a command to the parent may switch all their outlets. */
 const STRIP_MODEL = /^(?:P2\d\d|P3\d\d|P400|EP40|HS300|KP303|KS240|TP25)/i
 
 const TERMINAL_UUID = randomBytes(16).toString('base64')
@@ -48,7 +51,7 @@ function message(target: Target | 'device', method: string, params?: object, cha
     changes,
     read(reply) {
       const answer = answerIn(reply, method)
-      // The parent's success says only that it has passed the call on.
+      // A success from the parent only means that it forwarded the call to the child.
       return isChild && answer.kind === 'answer' ? answerIn(answer.value.responseData, method) : answer
     },
   }
@@ -87,7 +90,7 @@ const childPage = z.object({ sum: z.int().min(1).max(MAX_CHILDREN), child_device
 
 type Child = z.output<typeof child>
 
-/** Every status other than `normal` counts: `overheat_status` is also `cooldown` for a while. */
+/** Returns the outlet's faults. Any status other than `normal` counts, including the `cooldown` after overheating. */
 function faultsOf(info: z.output<typeof relay>): Outlet['faults'] {
   const isRaised = (status = 'normal') => status !== 'normal'
   const isHot = info.overheated === true || isRaised(info.overheat_status)
@@ -112,7 +115,7 @@ async function describe(answer: JsonObject, ask: Ask): Promise<Result<Sysinfo>> 
   const why = info.type === undefined ? undefined : whyNoSwitch(info.type)
   if (why !== undefined) return failed('not-supported', why)
   const model = tame(info.model ?? '') || 'unknown model'
-  // No recorded strip has a `device_on` of its own, and every plug has.
+  // In the recordings, every plug has a top-level `device_on` and no strip does.
   const isPlug = info.device_on !== undefined && !STRIP_MODEL.test(model)
   const outlets: Result<Outlet[]> = isPlug
     ? { ok: true, value: [outletOf(info, 0, { kind: 'plug' })] }
@@ -141,7 +144,10 @@ async function stripOutlets(ask: Ask): Promise<Result<Outlet[]>> {
   }
 }
 
-/** `position` counts, from 1: a firmware update has reversed the list of the P300. The KS240 has only ids to go by. */
+/**
+ * Sorts children by their one-based `position`, because a firmware update reversed the P300's list. The KS240 has only
+ * IDs.
+ */
 function inSocketOrder(children: readonly Child[]): Child[] | undefined {
   if (new Set(children.map(({ device_id: id }) => id)).size !== children.length) return undefined
   if (children.every(({ position }) => position === undefined)) {

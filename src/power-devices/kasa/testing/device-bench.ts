@@ -8,19 +8,19 @@ import { ScriptedDevice } from './scripted-device.ts'
 
 export const PASSWORD = 'sesame-open'
 
-/** One scripted device and the clients of one test. `monoMs` is the clients' clock; they never really sleep. */
+/** A scripted device and the clients of one test. `monoMs` is the clients' fake clock, and they never really sleep. */
 export type DeviceBench = {
   device: ScriptedDevice
   clients: KasaDevice[]
   slept: number[]
   monoMs: number
-  /** Called before each pause of the client: where a test lets the world change between two tries. */
+  /** Called during each pause of the client, so that a test can change the device between two attempts. */
   atPause: () => void | Promise<void>
 }
 
 export const signal = () => new AbortController().signal
 
-/** A fresh bench for each test of the file that calls this; everything is closed after it. */
+/** Sets up a fresh bench before each test in the calling file and closes it afterwards. */
 export function deviceBench(): DeviceBench {
   const bench = {} as DeviceBench
   beforeEach(async () => {
@@ -64,7 +64,7 @@ export function connect(bench: DeviceBench, more: Partial<KasaSettings> = {}): K
   return client
 }
 
-/** The error of an outcome that must be one; no secret may be in its sentence. */
+/** Returns the error of an outcome that must have failed, and asserts that its message contains no secret. */
 export function failure<T>(outcome: Outcome<T>) {
   if (outcome.ok) throw new TypeError('a failure was expected')
   expect(outcome.error.sentence).not.toContain(PASSWORD)
@@ -75,6 +75,6 @@ export function failure<T>(outcome: Outcome<T>) {
 export const relayMessages = ({ device }: DeviceBench) =>
   device.asked.filter((message) => JSON.stringify(message).includes('set_relay_state')) as { context?: object }[]
 
-/** The one thing that must never happen: a strip ordered to switch without saying which outlet. */
+/** Returns the switch commands that named no outlet. A strip must never receive one. */
 export const withoutContext = (bench: DeviceBench) =>
   relayMessages(bench).filter(({ context }) => context === undefined)

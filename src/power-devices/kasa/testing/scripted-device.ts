@@ -13,7 +13,7 @@ import { readFrame, xorFrame } from '../transports/legacy/cipher.ts'
 
 export type Stage = 'handshake1' | 'handshake2' | 'request' | 'legacy'
 
-/** What the device does with one message of a stage, instead of answering it properly. Requests are obeyed all the same. */
+/** A fault that replaces the proper reply to one message. The device still executes the request. */
 export type Misdeed =
   | 'no-reply'
   | 'hang-up'
@@ -29,7 +29,7 @@ export type Misdeed =
 
 type Json = Record<string, unknown>
 
-/** A device for the tests of the client: as simple as can be, and as badly behaved as a test scripts it. */
+/** A minimal fake device for client tests, which misbehaves as the test scripts it. */
 export class ScriptedDevice {
   readonly deviceId = '8006AAAABBBBCCCCDDDDEEEEFFFF00001111AB12'
   readonly asked: Json[] = []
@@ -39,7 +39,7 @@ export class ScriptedDevice {
   credentials: Credentials = { username: 'user@example.com', password: 'sesame-open' }
   version: KlapVersion = 'v2'
   cookieTimeout = 86_400
-  /** Overrides the answer to a message; undefined leaves it to the device. */
+  /** Overrides the reply to a message. If it returns undefined, the default reply is sent. */
   answer: (message: Json) => Json | undefined = () => undefined
   sysinfo: () => Json = () => this.stripSysinfo()
   httpPort = 0
@@ -61,7 +61,7 @@ export class ScriptedDevice {
     return device
   }
 
-  /** The next messages of a stage are treated so, one after the other. */
+  /** Queues the behaviour for the next messages of a stage, in order. */
   script(stage: Stage, ...deeds: (Misdeed | 'ok')[]): void {
     this.#script.set(stage, [...(this.#script.get(stage) ?? []), ...deeds])
   }
@@ -224,7 +224,7 @@ export class ScriptedDevice {
     if (system?.get_sysinfo !== undefined) return { system: { get_sysinfo: this.sysinfo() } }
     if (system?.set_relay_state !== undefined) {
       const { state } = system.set_relay_state as { state: number }
-      // As a real strip may: without a context, all of it.
+      // Like a real strip, it switches all outlets if the command has no context.
       for (const each of this.states.keys()) if (index === -1 || index === each) this.states[each] = state
       return { system: { set_relay_state: { err_code: 0 } } }
     }

@@ -25,7 +25,7 @@ test('a name of very many words has a bounded number of spellings', () => {
 test.each([
   [{ username: 'me@example.com', password }, 'KASA_TEST_SECRET'],
   [{}, 'no username and password are configured'],
-])('without a password the defaults are left, and the refusal says why', (configured, why) => {
+])('without a password only the default accounts are tried, and the error says why', (configured, why) => {
   expect(names(new Account(configured))).toEqual(DEFAULTS)
   expect(new Account(configured).refusal()).toContain(why)
 })

@@ -4,19 +4,19 @@ export type Credentials = { readonly username: string; readonly password: string
 
 export const TAPO_DEFAULT: Credentials = { username: 'test@tp-link.net', password: 'test' }
 
-/** Tried after the configured account: cloud-bound devices have been seen to go back to one of these. */
+/** These accounts are tried after the configured one, because cloud-bound devices have been seen to revert to them. */
 const DEFAULTS: readonly Credentials[] = [
   { username: 'kasa@tp-link.net', password: 'kasaSetup' },
   TAPO_DEFAULT,
   { username: '', password: '' },
 ]
 
-/** Three spellings of each: 243 candidates, a few milliseconds of hashing. */
+/** With three capitalizations per word, this allows 243 candidates, which take a few milliseconds to hash. */
 const MAX_VARIED_WORDS = 5
 
 type Configured = { readonly username?: string | Secret | undefined; readonly password?: Secret | undefined }
 
-/** The configured TP-Link account. Its secrets are read at the moment of use. */
+/** The configured TP-Link account. Its secrets are read each time they are used. */
 export class Account {
   readonly #configured: Configured
   #provenName: string | undefined
@@ -25,7 +25,7 @@ export class Account {
     this.#configured = configured
   }
 
-  /** The credentials, or why there are none, in words that hold no secret. */
+  /** Returns the credentials, or a message without secrets that explains why they are unavailable. */
   read(): Credentials | string {
     const { username, password } = this.#configured
     if (username === undefined || password === undefined) return 'no username and password are configured'
@@ -37,7 +37,10 @@ export class Account {
     }
   }
 
-  /** Everything that is worth trying where a wrong guess costs no login, the likeliest first. */
+  /**
+   * Yields all plausible credentials, most likely first, for protocols in which a wrong guess does not count as a
+   * login.
+   */
   *candidates(): Generator<Credentials> {
     const own = this.read()
     if (typeof own === 'string') return yield* DEFAULTS
@@ -45,12 +48,12 @@ export class Account {
     for (const username of spellings(own.username)) yield { ...own, username }
   }
 
-  /** Remembers how the device spells the name, for a later protocol in which spellings cannot be tried. */
+  /** Remembers the capitalization that the device accepted, for protocols in which only one spelling can be tried. */
   proven({ username }: Credentials): void {
     this.#provenName = username
   }
 
-  /** Like `read`, with the capitals that the device has proven. */
+  /** Returns the same as `read`, but with the capitalization that the device has accepted. */
   bestGuess(): Credentials | string {
     const own = this.read()
     const username = this.#provenName
@@ -59,7 +62,7 @@ export class Account {
       : own
   }
 
-  /** Why neither this account nor the defaults got in. */
+  /** Returns the message for a device that rejected both this account and the default accounts. */
   refusal(): string {
     const own = this.read()
     return typeof own === 'string'
@@ -68,7 +71,10 @@ export class Account {
   }
 }
 
-/** An address with each word in lower case, capitalized or in upper case. The cloud ignores capitals; devices hash them. */
+/**
+ * Returns the address with each word in lower case, capitalized or upper case. The cloud ignores case, but devices do
+ * not.
+ */
 function spellings(address: string): string[] {
   let found = ['']
   for (const [index, word] of address

@@ -28,7 +28,7 @@ import {
 
 const HEADERS: Headers = { 'Content-Type': 'application/json', Accept: 'application/json', requestByApp: 'true' }
 
-/** Wrong credentials, login failed, and two ways of not knowing the form of the login. */
+/** These codes mean wrong credentials, a failed login, and two kinds of unrecognised login format. */
 const LOGIN_REFUSED = [-1501, 1111, -1003, -1008]
 
 const envelope = z.object({
@@ -48,9 +48,10 @@ type Tunnel = {
 }
 
 /**
- * AES ("securePassthrough"), as in python-kasa at a29d061, transports/aestransport.py: the device sends a key under our
- * RSA key, and we log in under that. The device proves nothing, so whoever has its address receives the login. The
- * oldest firmware wants the password itself in it, not its hash: that is sent only with `mayRevealPassword`.
+ * Implements the AES ("securePassthrough") handshake, following transports/aestransport.py in python-kasa at a29d061.
+ * The device sends a session key encrypted with the client's RSA key, and the client logs in under it. The device is
+ * not authenticated, so anyone at its address receives the login. The oldest firmware needs the password itself rather
+ * than its hash, which is sent only with `mayRevealPassword`.
  */
 export function aesHandshake(
   { endpoint, account }: Link,
@@ -60,7 +61,7 @@ export function aesHandshake(
   return async (signal) => {
     pair ??= await promisify(generateKeyPair)('rsa', { modulusLength: 1024 })
     for (const params of logins(account, mayRevealPassword)) {
-      // A refused login ends the tunnel.
+      // Each attempt needs a new tunnel, because a rejected login closes it.
       const tunnel = await openTunnel(endpoint, pair, signal)
       if (!tunnel.ok) return tunnel
       const session = await logIn(tunnel.value, params, signal)
@@ -105,7 +106,7 @@ async function openTunnel(
   if (!reply.ok || wrapped === undefined) return handshakeFailure('foreign', 'it does not offer AES')
   const secret = unwrap(wrapped, pair.privateKey)
   if (secret === undefined) return handshakeFailure('garbage', 'the key in its AES handshake cannot be read')
-  // Some firmware leaves the prefix out when it sets the cookie.
+  // Some firmware omits the `TP_` prefix when it sets the cookie.
   const given = parseSessionCookie(reply.setCookie.map((line) => line.replace(/^SESSIONID=/, 'TP_SESSIONID=')))
   const headers = given === undefined ? HEADERS : { ...HEADERS, Cookie: given.cookie }
   const timeoutSeconds = given?.timeoutSeconds ?? DEFAULT_TIMEOUT_SECONDS
@@ -115,7 +116,10 @@ async function openTunnel(
   }
 }
 
-/** The last 32 bytes of the PKCS#1 v1.5 block. Its padding is not judged, so there is no oracle: a wrong key fails later. */
+/**
+ * Returns the last 32 bytes of the PKCS#1 v1.5 block. The padding is not checked, to avoid a padding oracle; a wrong
+ * key fails later.
+ */
 function unwrap(wrapped: string, key: KeyObject): Buffer | undefined {
   try {
     return privateDecrypt({ key, padding: constants.RSA_NO_PADDING }, Buffer.from(wrapped, 'base64')).subarray(-32)

@@ -19,7 +19,9 @@ export type Answered = {
   readonly kind: TransportKind
 }
 
-/** What says more about the device comes first: a closed second port must not hide why the first one failed. */
+/**
+ * Failure causes from most to least informative, so that a closed second port does not hide why the first one failed.
+ */
 const BY_RELEVANCE: readonly Cause[] = [
   'aborted',
   'late',
@@ -35,16 +37,16 @@ const BY_RELEVANCE: readonly Cause[] = [
 ]
 
 /**
- * Finds which transport the device speaks and remembers it. A strip changes its protocol at any time: the account's
- * "Third-Party Compatibility" switch opens the legacy port, a power cut closes it again, a firmware update replaces AES
- * with KLAP or KLAP with TPAP. So a failure that casts doubt on the transport asks the others: at once when the failure
- * came at once, at the next try after a timeout.
+ * Detects and remembers the transport that a device supports. That can change at any time: the account's "Third-Party
+ * Compatibility" switch opens the legacy port, a power cut closes it, and a firmware update replaces AES with KLAP or
+ * KLAP with TPAP. If a failure suggests such a change, the other transports are tried immediately, or on the next
+ * attempt after a timeout.
  */
 export class TransportDetector {
   readonly #transports: readonly Transport[]
   #preferred = 0
 
-  /** `transports` in the order of trust; one alone where the configuration has chosen. */
+  /** `transports` is in order of preference, and has a single entry if the configuration selects one. */
   constructor(transports: readonly Transport[]) {
     this.#transports = transports
   }
@@ -57,7 +59,7 @@ export class TransportDetector {
     return (this.#transports[this.#preferred] as Transport).makeReady(signal)
   }
 
-  /** `questionFor` words the question for the transport that is about to carry it. */
+  /** Sends one request. `questionFor` builds it for the transport that is about to carry it. */
   async exchange(
     questionFor: (kind: TransportKind) => string,
     signal: AbortSignal,
@@ -81,13 +83,13 @@ export class TransportDetector {
         break
       }
       if (result.cause === 'refused') untried = untried.filter((other) => otherPort.includes(other))
-      // It speaks a newer protocol, so AES would only hand it a hash of the password.
+      // The device supports a newer protocol, so trying AES would only expose a hash of the password.
       if (result.cause === 'mismatch') untried = untried.filter(({ kind }) => kind !== 'aes')
     }
     return this.#sumUp(failures)
   }
 
-  /** That a device does not speak a protocol is worth saying only if it speaks none. */
+  /** Combines the failures. Unsupported protocols are mentioned only if the device supports none of them. */
   #sumUp(failures: readonly ExchangeFailure[]): ExchangeFailure {
     const others = failures.filter(({ cause }) => cause !== 'foreign')
     const foreign = failures.length - others.length
@@ -106,7 +108,9 @@ export class TransportDetector {
 
 const usesHttp = ({ kind }: Transport): boolean => kind !== 'legacy'
 
-/** A reply that is no JSON comes of a wrong key or another protocol: it is no answer, and no proof of the transport. */
+/**
+ * Sends a request and parses the reply. A reply that is not JSON indicates a wrong key or protocol and is a failure.
+ */
 async function exchangeJson(
   transport: Transport,
   question: string,
@@ -122,19 +126,19 @@ async function exchangeJson(
 }
 
 /**
- * Whether the failure may mean that the device does not speak this transport (any more). Once a handshake has
- * succeeded it does: what fails then is the session.
+ * Reports whether the failure may mean that the device does not support this transport. After a successful handshake, a
+ * failure concerns only the session.
  */
 function castsDoubt(transport: Transport, failure: ExchangeFailure): boolean {
   if (failure.cause === 'aborted' || failure.cause === 'late' || failure.cause === 'unreachable') return false
   return failure.stage !== 'request' || transport.kind === 'legacy'
 }
 
-/** Both failures in one, the more informative first. */
+/** Merges two failures and puts the more informative one first. */
 function combine(before: ExchangeFailure, now: ExchangeFailure): ExchangeFailure {
   const nowSaysMore = BY_RELEVANCE.indexOf(now.cause) < BY_RELEVANCE.indexOf(before.cause)
   const [first, second] = nowSaysMore ? [now, before] : [before, now]
-  // Once the device has said what is wrong, its closed legacy port would only mislead.
+  // If the device has reported the actual problem, mentioning its closed legacy port would be misleading.
   const isNoise = second.cause === 'refused' && ['mismatch', 'denied', 'unsupported'].includes(first.cause)
   return { ...first, what: isNoise ? first.what : `${first.what}; ${second.what}`, sent: before.sent || now.sent }
 }

@@ -1,20 +1,20 @@
 import type { Socket } from 'node:net'
 
 /**
- * What became of one question put to the device by one transport.
+ * The reasons why one request over one transport can fail.
  *
- * - `refused`: the port is closed
- * - `unreachable`: no route, no such name
- * - `timeout`: no connection, or no complete answer, in time
- * - `disconnected`: the connection ended before the answer did
- * - `garbage`: an answer that is not what the protocol says (not HTTP, wrong signature, not JSON)
- * - `session-lost`: the device does not know the session (any more)
- * - `mismatch`: the handshake fits none of the known credentials, or is being throttled
- * - `denied`: the device has refused a login, and may count the attempts
- * - `foreign`: the port answers, but not in this protocol
- * - `unsupported`: the device speaks no protocol, or no variant of one, that is known here
- * - `aborted`: the caller gave up
- * - `late`: the question had become too old to be sent
+ * - `refused`: the port is closed.
+ * - `unreachable`: there is no route, or the name does not resolve.
+ * - `timeout`: the connection or the complete response did not arrive in time.
+ * - `disconnected`: the connection closed before the response was complete.
+ * - `garbage`: the response violates the protocol (not HTTP, wrong signature, not JSON).
+ * - `session-lost`: the device does not recognise the session.
+ * - `mismatch`: the handshake matches none of the known credentials, or is being throttled.
+ * - `denied`: the device rejected a login, and may count the attempts.
+ * - `foreign`: the port responds with a different protocol.
+ * - `unsupported`: the device offers no supported protocol or protocol variant.
+ * - `aborted`: the caller cancelled the request.
+ * - `late`: the deadline for sending the request had passed.
  */
 export type Cause =
   | 'refused'
@@ -30,7 +30,7 @@ export type Cause =
   | 'aborted'
   | 'late'
 
-/** Asked right before the first byte of a question would leave, whatever came before it. */
+/** Reports whether a request may still be sent. It is called immediately before the first byte is written. */
 export type MayLeave = () => boolean
 
 export const always: MayLeave = () => true
@@ -46,13 +46,13 @@ export const TOO_OLD: ExchangeFailure = {
 export type ExchangeFailure = {
   readonly ok: false
   readonly cause: Cause
-  /** What happened, without a full stop, to be built into a sentence for people. Holds no secret. */
+  /** The description of the failure for use inside a message, without a trailing full stop or any secret. */
   readonly what: string
-  /** Whether any byte of the question may have reached the device. Handshakes do not count. */
+  /** Whether any byte of the request may have reached the device. Handshakes do not count. */
   readonly sent: boolean
-  /** Whether the device failed the question itself, rather than the handshake before it. */
+  /** The stage at which the exchange failed. */
   readonly stage: 'connect' | 'handshake' | 'request'
-  /** Whether the question went out in a session that an earlier question had left behind. */
+  /** Whether the request was sent in an existing session. */
   readonly reusedSession?: boolean
 }
 
@@ -62,20 +62,20 @@ export type TransportLabel = 'klap-v2' | 'klap-v1' | 'legacy-xor' | 'aes' | 'tpa
 
 export type TransportKind = 'klap' | 'tpap' | 'aes' | 'legacy'
 
-/** What brings KLAP back on firmware that has left it. */
+/** The advice that re-enables KLAP on firmware that has dropped it. */
 export const WAY_OUT = 'turn on "Third-Party Compatibility" in the Tapo or Kasa app'
 
-/** One way to talk to the device. Puts one question (JSON text) and never throws for what a network can do. */
+/** A protocol for sending JSON requests to a device. Its methods never throw for network errors. */
 export interface Transport {
   readonly kind: TransportKind
   exchange(question: string, signal: AbortSignal, mayLeave?: MayLeave): Promise<Exchanged>
-  /** Does now what the next exchange would have to do before its question can leave. Best effort. */
+  /** Performs the handshake in advance, so that the next request can be sent immediately. This is best effort. */
   makeReady(signal: AbortSignal): Promise<void>
-  /** Drops whatever an earlier exchange left behind, so that the next begins afresh. */
+  /** Discards the session state, so that the next exchange starts afresh. */
   forget(): void
 }
 
-/** The cause and the words for an error of a socket. */
+/** Returns the cause and the description of a socket error. */
 export function socketFailure(error: NodeJS.ErrnoException, port: number): { cause: Cause; what: string } {
   const code = error.code ?? 'unknown error'
   if (code === 'ECONNREFUSED') return { cause: 'refused', what: `port ${port} is closed (connection refused)` }
@@ -91,12 +91,11 @@ export function socketFailure(error: NodeJS.ErrnoException, port: number): { cau
 }
 
 /**
- * Ends a connection together with what was written to it and has not arrived. After an ordinary close the kernel would
- * go on trying to deliver that for a minute and more (tcp(7), `tcp_orphan_retries`): an OFF would land long after it
- * was given up.
+ * Resets a connection and drops any undelivered data. After a normal close, the kernel would retransmit for a minute or
+ * more (`tcp_orphan_retries` in tcp(7)), and an OFF could arrive long after it was abandoned.
  */
 export function discard(socket: Socket): void {
-  // A connection that does not stand yet has sent nothing; Node would wait for it before it resets it.
+  // A socket that is still connecting has sent nothing, and Node would wait for the connection before resetting it.
   if (socket.connecting) socket.destroy()
   else socket.resetAndDestroy()
 }

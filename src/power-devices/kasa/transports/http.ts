@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net'
 import { formatDuration } from '../../../config/values.ts'
 import { always, type Cause, discard, type MayLeave, socketFailure, TOO_OLD } from './exchange.ts'
 
-/** No answer of these devices comes near this; anything larger is not one of them. */
+/** Real devices send far smaller responses, so a larger one comes from something else. */
 const MAX_REPLY_BYTES = 256 * 1024
 
 export type Endpoint = { readonly address: string; readonly port: number; readonly timeoutMs: number }
@@ -12,12 +12,15 @@ export type HttpReply =
   | { readonly ok: true; readonly status: number; readonly body: Buffer; readonly setCookie: readonly string[] }
   | { readonly ok: false; readonly cause: Cause; readonly what: string; readonly connected: boolean }
 
-/** The devices' web server knows these names only with their usual capitals. */
+/** Request headers. The devices' web server recognises header names only in their canonical capitalization. */
 export type Headers = Readonly<Record<string, string>>
 
 type Failure = Omit<Extract<HttpReply, { ok: false }>, 'ok' | 'connected'>
 
-/** Only these headers, and a new connection for each request: some firmware answers 400 to more, some closes anyway. */
+/**
+ * Returns a minimal set of headers, because some firmware responds to others with 400. Connections are not reused,
+ * because some firmware closes them anyway.
+ */
 function headersFor({ address, port }: Endpoint, body: Buffer, more: Headers): Headers {
   const host = isIPv6(address) ? `[${address}]` : address
   return {
@@ -28,8 +31,8 @@ function headersFor({ address, port }: Endpoint, body: Buffer, more: Headers): H
 }
 
 /**
- * POSTs `body` and reads the whole reply within the endpoint's timeout. `connected` says whether bytes of the body may
- * have reached the device. Never rejects.
+ * Posts `body` and reads the whole response within the endpoint's timeout. On failure, `connected` says whether any of
+ * the body may have reached the device. It never rejects.
  */
 export function post(
   endpoint: Endpoint,
@@ -63,7 +66,7 @@ export function post(
   const timer = setTimeout(() => fail(tooSlow(endpoint, path, connected)), endpoint.timeoutMs)
   signal.addEventListener('abort', onAbort, { once: true })
   collect(outgoing, endpoint.port, settle, fail)
-  // Written only once the connection stands: what is written before waits in the socket, for as long as that takes.
+  // The body is written only after connecting, because earlier writes would be queued and could be sent too late.
   outgoing.on('socket', (socket) =>
     socket.once('connect', () => {
       if (!mayLeave()) return fail(TOO_OLD)
@@ -76,7 +79,7 @@ export function post(
 
 function tooSlow(endpoint: Endpoint, path: string, connected: boolean): Failure {
   const patience = formatDuration(endpoint.timeoutMs)
-  // Without the token of the session.
+  // The session token is removed from the path.
   const what = connected ? `no complete answer to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
   return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${patience}` }
 }
@@ -109,7 +112,7 @@ function collect(
     })
     response.on('error', () => fail(brokeOff))
   })
-  // Bytes after a complete answer (a doubled one) are an error of the connection, not of the answer.
+  // An error caused by extra bytes after a complete response, such as a duplicate, does not invalidate the response.
   outgoing.on('error', (error) => {
     if (incoming?.complete !== true) fail(socketFailure(error, port))
   })

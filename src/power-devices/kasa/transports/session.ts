@@ -13,23 +13,26 @@ import {
 import type { Endpoint, HttpReply } from './http.ts'
 
 export const DEFAULT_TIMEOUT_SECONDS = 86_400
-/** A session is left this long before the device would drop it. */
+/** A session is renewed this long before the device would expire it. */
 const EXPIRY_MARGIN_SECONDS = 1200
 
-/** The failures by which firmware shows that it has dropped a session. */
+/** These failures indicate that the firmware has dropped the session. */
 const DROPPED: readonly Cause[] = ['session-lost', 'garbage', 'disconnected']
-/** One may be the phone app's doing; by then it is firmware that drops each session after one request. */
+/**
+ * The phone app can cause one dropped session. This many in a row mean that the firmware allows one request per
+ * session.
+ */
 const DROPS_ON_PURPOSE = 2
 
 export type Step<T> = { readonly ok: true; readonly value: T } | ExchangeFailure
 
 export type Session = {
-  /** How long the device keeps it. */
+  /** The lifetime of the session on the device. */
   readonly timeoutSeconds: number
   request(question: string, signal: AbortSignal, mayLeave: MayLeave): Promise<Exchanged>
 }
 
-/** Logs in by one protocol. */
+/** Logs in with one protocol and returns the session. */
 export type Handshake = (signal: AbortSignal) => Promise<Step<Session>>
 
 export type Link = { readonly endpoint: Endpoint; readonly account: Account; readonly runtime: KasaRuntime }
@@ -50,14 +53,16 @@ export const requestFailure = (cause: Cause, what: string, sent = true): Exchang
   stage: 'request',
 })
 
-/** The JSON that answers the first message of `protocol`. Firmware that does not know the message answers anything, or hangs up. */
+/**
+ * Parses the JSON reply to a protocol's first message. Firmware without that protocol may send anything or disconnect.
+ */
 export function firstAnswer(reply: HttpReply, protocol: string): Step<Readonly<Record<string, unknown>>> {
   if (!reply.ok && !DROPPED.includes(reply.cause)) return handshakeFailure(reply.cause, reply.what)
   const value = reply.ok && reply.status === 200 ? parseJsonObject(reply.body.toString()) : undefined
   return value === undefined ? handshakeFailure('foreign', `it does not offer ${protocol}`) : { ok: true, value }
 }
 
-/** The session's name alone, and its life in seconds, of `TP_SESSIONID=xx;TIMEOUT=86400`. */
+/** Extracts the session cookie and its lifetime in seconds from a header such as `TP_SESSIONID=xx;TIMEOUT=86400`. */
 export function parseSessionCookie(headers: readonly string[]): { cookie: string; timeoutSeconds: number } | undefined {
   const text = headers.join(';')
   const id = /(?:^|[;,\s])TP_SESSIONID=([\x21-\x2b\x2d-\x3a\x3c-\x7e]+)/i.exec(text)?.[1]
@@ -72,15 +77,15 @@ export function parseSessionCookie(headers: readonly string[]): { cookie: string
 type Kept = { readonly session: Session; readonly expiresAtMonoMs: number; used: boolean }
 
 /**
- * A transport whose session is kept between exchanges. It makes no second try: a session that fails in any way is
- * dropped, and the next exchange begins with a handshake.
+ * A transport that keeps its session between exchanges. It does not retry: after any failure it discards the session,
+ * and the next exchange starts with a handshake.
  */
 export class SessionTransport implements Transport {
   readonly kind: TransportKind
   readonly #handshake: Handshake
   readonly #runtime: KasaRuntime
   #kept: Kept | undefined
-  /** Second requests in a session that failed, since one succeeded. */
+  /** The number of consecutive sessions that the device dropped when they were reused. */
   #droppedInARow = 0
 
   constructor(kind: TransportKind, handshake: Handshake, runtime: KasaRuntime) {
@@ -93,7 +98,7 @@ export class SessionTransport implements Transport {
     this.#kept = undefined
   }
 
-  /** Leaves a session in which the next request is answered: a slow device takes seconds for its handshakes. */
+  /** Opens a session for the next request if needed, because a slow device takes seconds to complete a handshake. */
   async makeReady(signal: AbortSignal): Promise<void> {
     const standing = this.#standing()
     if (standing === undefined || (standing.used && this.#droppedInARow >= DROPS_ON_PURPOSE)) await this.#open(signal)

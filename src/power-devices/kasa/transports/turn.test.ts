@@ -10,7 +10,7 @@ async function taken(turn: Turn, by: AbortSignal): Promise<() => void> {
   return release
 }
 
-test('one at a time, in the order of arrival', async () => {
+test('the lock admits one caller at a time, in order of arrival', async () => {
   const turn = new Turn()
   const order: number[] = []
   let inside = 0
@@ -27,7 +27,7 @@ test('one at a time, in the order of arrival', async () => {
   expect(order).toEqual([1, 2, 3, 4])
 })
 
-test('a place given up passes the turn on, but not before its time', async () => {
+test('a cancelled waiter passes the lock on only when its turn comes', async () => {
   const turn = new Turn()
   const release = await taken(turn, signal())
   const leaving = new AbortController()
@@ -46,7 +46,7 @@ test('a place given up passes the turn on, but not before its time', async () =>
   expect(thirdIsIn).toBe(true)
 })
 
-test('nobody waits with a signal that is over, and not everybody may wait', async () => {
+test('the lock rejects an aborted caller and limits the queue length', async () => {
   const turn = new Turn()
   expect(await turn.take(AbortSignal.abort())).toBe('aborted')
   const release = await taken(turn, signal())

@@ -1,12 +1,12 @@
-/** Enough for every caller of one strip; more than this means that callers pile up on a dead device. */
+/** This is enough for all callers of one strip. A longer queue means that calls are piling up on a dead device. */
 const MAX_WAITING = 64
 
-/** Lets one through at a time, in the order of arrival. */
+/** A mutex that serves callers in order of arrival. */
 export class Turn {
   #last: Promise<void> = Promise.resolve()
   #waiting = 0
 
-  /** Resolves with what gives the turn back; `aborted` or `crowded` where there was none to have. */
+  /** Acquires the lock and returns the function that releases it, or `aborted` or `crowded` if it was not acquired. */
   async take(signal: AbortSignal): Promise<(() => void) | 'aborted' | 'crowded'> {
     if (signal.aborted) return 'aborted'
     if (this.#waiting >= MAX_WAITING) return 'crowded'
@@ -21,7 +21,7 @@ export class Turn {
     signal.removeEventListener('abort', onAbort)
     this.#waiting -= 1
     if (outcome !== 'aborted') return mine.resolve
-    // A place given up must still pass the turn on, in its order.
+    // A cancelled waiter must still pass the lock on when its turn comes.
     void before.then(mine.resolve)
     return 'aborted'
   }

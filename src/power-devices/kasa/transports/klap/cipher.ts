@@ -6,7 +6,10 @@ const SEQ_MIN = -0x80000000
 const SIGNATURE_BYTES = 32
 const BLOCK_BYTES = 16
 
-/** The keys of one session. `seq` is a signed 32-bit number: the device reads it so from the query string. */
+/**
+ * The keys of one session. The sequence number is a signed 32-bit integer, as the device parses it from the query
+ * string.
+ */
 export type KlapKeys = {
   readonly key: Buffer
   readonly iv: Buffer
@@ -25,7 +28,7 @@ export function deriveKeys(local: Uint8Array, remote: Uint8Array, auth: Uint8Arr
   }
 }
 
-/** The number of the next request: wraps from 2^31 - 1 to -2^31 as the device's own counter does. */
+/** Returns the next sequence number, which wraps from 2^31 - 1 to -2^31 like the device's counter. */
 export const nextSeq = (seq: number): number => (seq === SEQ_MAX ? SEQ_MIN : seq + 1)
 
 const seqBytes = (seq: number): Buffer => {
@@ -37,7 +40,9 @@ const seqBytes = (seq: number): Buffer => {
 const sign = (keys: KlapKeys, seq: number, ciphertext: Uint8Array): Buffer =>
   sha256(keys.signature, seqBytes(seq), ciphertext)
 
-/** The body of a request: `sha256(sig || seq || ciphertext) || ciphertext`, AES-128-CBC with PKCS#7 padding. */
+/**
+ * Encrypts a request with AES-128-CBC and PKCS#7 padding. The body is `sha256(sig || seq || ciphertext) || ciphertext`.
+ */
 export function encrypt(keys: KlapKeys, seq: number, plaintext: string): Buffer {
   const cipher = createCipheriv('aes-128-cbc', keys.key, Buffer.concat([keys.iv, seqBytes(seq)]))
   const ciphertext = Buffer.concat([cipher.update(plaintext, 'utf8'), cipher.final()])
@@ -46,7 +51,7 @@ export function encrypt(keys: KlapKeys, seq: number, plaintext: string): Buffer 
 
 export type Decrypted = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly odd: string }
 
-/** The text of a reply, once its signature is found right; otherwise what was odd about it. */
+/** Verifies the signature of a reply and decrypts it, or returns why that failed. */
 export function decrypt(keys: KlapKeys, seq: number, body: Buffer): Decrypted {
   const ciphertext = body.subarray(SIGNATURE_BYTES)
   if (body.length < SIGNATURE_BYTES + BLOCK_BYTES || ciphertext.length % BLOCK_BYTES !== 0) {

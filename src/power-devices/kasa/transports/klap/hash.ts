@@ -12,27 +12,27 @@ const digest = (algorithm: 'md5' | 'sha1' | 'sha256', ...parts: readonly (Uint8A
 export const sha256 = (...parts: readonly (Uint8Array | string)[]): Buffer => digest('sha256', ...parts)
 
 /**
- * What KLAP makes of an account. Both parts are case-sensitive.
- * v1: `md5(md5(user) || md5(password))`, v2: `sha256(sha1(user) || sha1(password))`.
+ * Returns the KLAP hash of an account, which is case-sensitive. It is `md5(md5(user) || md5(password))` in v1 and
+ * `sha256(sha1(user) || sha1(password))` in v2.
  */
 export function authHash(version: KlapVersion, { username, password }: Credentials): Buffer {
   if (version === 'v1') return digest('md5', digest('md5', username), digest('md5', password))
   return sha256(digest('sha1', username), digest('sha1', password))
 }
 
-/** What the device proves itself with in its reply to handshake1. */
+/** Returns the proof that the device sends in its reply to handshake1. */
 export function serverProof(version: KlapVersion, local: Uint8Array, remote: Uint8Array, auth: Uint8Array): Buffer {
   return version === 'v1' ? sha256(local, auth) : sha256(local, remote, auth)
 }
 
-/** What the client proves itself with: the body of handshake2. */
+/** Returns the proof that the client sends as the body of handshake2. */
 export function clientProof(version: KlapVersion, local: Uint8Array, remote: Uint8Array, auth: Uint8Array): Buffer {
   return version === 'v1' ? sha256(remote, auth) : sha256(remote, local, auth)
 }
 
 /**
- * Which account and which version of the hashes the device uses: found offline, by trying all against its proof, so
- * that a wrong guess costs no handshake.
+ * Finds the account and hash version that match the device's proof. This is done offline, so wrong guesses cost no
+ * handshake.
  */
 export function matchProof(
   proof: Uint8Array,

@@ -37,20 +37,20 @@ describe.each(['v1', 'v2'] as const)('KLAP %s, known answers', (version) => {
   const auth = Buffer.from(known.auth, 'hex')
   const keys = deriveKeys(local, remote, auth)
 
-  test('handshake', () => {
+  test('the handshake hashes match the known values', () => {
     expect(authHash(version, account).toString('hex')).toBe(known.auth)
     expect(serverProof(version, local, remote, auth).toString('hex')).toBe(known.proof)
     expect(clientProof(version, local, remote, auth).toString('hex')).toBe(known.handshake2)
   })
 
-  test('keys of the session', () => {
+  test('the session keys match the known values', () => {
     expect(keys.key.toString('hex')).toBe(known.key)
     expect(keys.iv.toString('hex')).toBe(known.iv)
     expect(keys.firstSeq).toBe(known.firstSeq)
     expect(keys.signature.toString('hex')).toBe(known.signature)
   })
 
-  test('body of a request, and back', () => {
+  test('a request encrypts to the known body and decrypts again', () => {
     const seq = nextSeq(keys.firstSeq)
     const body = encrypt(keys, seq, question)
     expect(seq).toBe(known.firstSeq + 1)
@@ -67,13 +67,13 @@ describe.each(['v1', 'v2'] as const)('KLAP %s, known answers', (version) => {
 })
 
 describe('sequence numbers', () => {
-  test('are signed and wrap', () => {
+  test('sequence numbers are signed and wrap around', () => {
     expect(nextSeq(-1)).toBe(0)
     expect(nextSeq(2 ** 31 - 2)).toBe(2 ** 31 - 1)
     expect(nextSeq(2 ** 31 - 1)).toBe(-(2 ** 31))
   })
 
-  test('both ends of the range encrypt and decrypt', () => {
+  test('the lowest and highest sequence numbers encrypt and decrypt', () => {
     const keys = deriveKeys(local, remote, authHash('v2', account))
     for (const seq of [2 ** 31 - 1, -(2 ** 31)]) {
       expect(decrypt(keys, seq, encrypt(keys, seq, question))).toEqual({ ok: true, text: question })
@@ -81,7 +81,7 @@ describe('sequence numbers', () => {
   })
 })
 
-describe('replies that are not right', () => {
+describe('invalid replies', () => {
   const keys = deriveKeys(local, remote, authHash('v2', account))
   const body = encrypt(keys, 7, question)
 
@@ -92,7 +92,7 @@ describe('replies that are not right', () => {
     ['half of it', () => decrypt(keys, 7, body.subarray(0, body.length / 2))],
     ['no block', () => decrypt(keys, 7, body.subarray(0, 32))],
     ['nothing', () => decrypt(keys, 7, Buffer.alloc(0))],
-  ])('%s', (_, read) => {
+  ])('an invalid KLAP reply is rejected: %s', (_, read) => {
     expect(read()).toMatchObject({ ok: false })
   })
 
@@ -108,11 +108,11 @@ describe('session cookie', () => {
     ['TP_SESSIONID=AB12;TIMEOUT=86400', 'TP_SESSIONID=AB12', 86_400],
     ['TP_SESSIONID=AB12; TIMEOUT=1440', 'TP_SESSIONID=AB12', 1440],
     ['TP_SESSIONID=AB12', 'TP_SESSIONID=AB12', 86_400],
-  ])('%s', (header, cookie, timeoutSeconds) => {
+  ])('the session cookie %s is parsed', (header, cookie, timeoutSeconds) => {
     expect(parseSessionCookie([header])).toEqual({ cookie, timeoutSeconds })
   })
 
-  test('none', () => {
+  test('headers without TP_SESSIONID yield no session cookie', () => {
     expect(parseSessionCookie([])).toBeUndefined()
     expect(parseSessionCookie(['OTHER=1;TIMEOUT=86400'])).toBeUndefined()
     expect(parseSessionCookie(['NOT_TP_SESSIONID=1'])).toBeUndefined()

@@ -14,7 +14,10 @@ import { clientProof, type KlapVersion, matchProof } from './hash.ts'
 const SEED_BYTES = 16
 const PROOF_BYTES = 32
 
-/** KLAP ("SHIP 2.0"): two handshakes over HTTP, in which the device proves itself first, then encrypted requests. */
+/**
+ * Implements KLAP ("SHIP 2.0"): a two-step HTTP handshake in which the device authenticates first, then encrypted
+ * requests.
+ */
 export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
   return async (signal) => {
     const local = runtime.randomBytes(SEED_BYTES)
@@ -22,7 +25,7 @@ export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
     if (!first.ok) return handshakeFailure(first.cause, first.what)
     if (first.status !== 200 || first.body.length !== SEED_BYTES + PROOF_BYTES) {
       const answered = first.status === 200 ? `${first.body.length} bytes` : first.status
-      // An overloaded device is not one with unsupported firmware.
+      // A 5xx status indicates an overloaded device rather than unsupported firmware.
       const cause = first.status >= 500 ? 'garbage' : 'foreign'
       return handshakeFailure(cause, `it answered ${answered} to a KLAP handshake on port ${endpoint.port}`)
     }

@@ -1,7 +1,9 @@
 const INITIAL_KEY = 171
 const LENGTH_BYTES = 4
 
-/** The legacy obfuscation: each byte is XORed with the ciphertext byte before it, the first with 171. */
+/**
+ * Applies the legacy obfuscation, which XORs each byte with the previous ciphertext byte and the first byte with 171.
+ */
 export function xorEncrypt(text: string): Buffer {
   const bytes = Buffer.from(text, 'utf8')
   let key = INITIAL_KEY
@@ -23,7 +25,7 @@ export function xorDecrypt(bytes: Uint8Array): string {
   return plain.toString('utf8')
 }
 
-/** A message for TCP: its length as 4 bytes big-endian, then the obfuscated text. Over UDP the length is left out. */
+/** Frames a message for TCP as a 4-byte big-endian length followed by the obfuscated text. UDP omits the length. */
 export function xorFrame(text: string): Buffer {
   const body = xorEncrypt(text)
   const frame = Buffer.alloc(LENGTH_BYTES + body.length)
@@ -37,7 +39,7 @@ export type Frame =
   | { readonly kind: 'oversized'; readonly announced: number }
   | { readonly kind: 'complete'; readonly text: string }
 
-/** Reads a frame from what has arrived so far. Anything after the first frame is not looked at. */
+/** Parses the first frame in the bytes received so far and ignores anything after it. */
 export function readFrame(received: Buffer, maxBytes: number): Frame {
   if (received.length < LENGTH_BYTES) return { kind: 'partial' }
   const announced = received.readUInt32BE(0)

@@ -4,10 +4,10 @@ import { always, type Cause, discard, type Exchanged, socketFailure, TOO_OLD, ty
 import type { Endpoint } from '../http.ts'
 import { readFrame, xorFrame } from './cipher.ts'
 
-/** `get_sysinfo` of a strip with six outlets is about 2 KiB. */
+/** This limit is generous, since `get_sysinfo` of a strip with six outlets is about 2 KiB. */
 const MAX_REPLY_BYTES = 256 * 1024
 
-/** The legacy protocol: one obfuscated message each way over a TCP connection that is opened for it. */
+/** Implements the legacy protocol, which exchanges one obfuscated request and reply per TCP connection. */
 export class XorTransport implements Transport {
   readonly kind = 'legacy'
   readonly #endpoint: Endpoint
@@ -18,7 +18,7 @@ export class XorTransport implements Transport {
 
   forget(): void {}
 
-  /** Each question has a connection of its own: there is nothing to prepare. */
+  /** There is nothing to prepare, because each request opens its own connection. */
   async makeReady(): Promise<void> {}
 
   exchange(question: string, signal: AbortSignal, mayLeave = always): Promise<Exchanged> {

@@ -1,15 +1,15 @@
 import { hash, hkdfSync } from 'node:crypto'
 import type { Credentials } from '../account.ts'
 
-/** The same in every device, and public. */
+/** This seed is public and is the same in every device. */
 const DEFAULT_SEED = 'GqY5o136oa4i6VprTlMW2DpVXxmfW8'
 
-/** How the device has stored the password: `extra_crypt` in its answer to `pake_register`. */
+/** The format in which the device stores the password, from `extra_crypt` in its reply to `pake_register`. */
 export type StoredAs = { readonly type?: string; readonly params?: Readonly<Record<string, unknown>> }
 
 const octetsOf = (mac: string): string[] => mac.toUpperCase().match(/[0-9A-F]{2}/g) ?? []
 
-/** The passcode of a device that is bound to no account. */
+/** Returns the passcode of a device that is not bound to an account. */
 export function defaultPasscode(mac: string): string {
   const bytes = Buffer.from(octetsOf(mac).join(''), 'hex')
   const material = Buffer.concat([Buffer.from(DEFAULT_SEED), bytes.subarray(3, 6), bytes.subarray(0, 3)])
@@ -17,7 +17,10 @@ export function defaultPasscode(mac: string): string {
   return Buffer.from(derived).toString('hex').toUpperCase()
 }
 
-/** The passcode of an account. Undefined for a form that is not supported, such as crypt(3): a guess would cost a login. */
+/**
+ * Returns the passcode of an account, or undefined for an unsupported format such as crypt(3). A guess would count as a
+ * failed login.
+ */
 export function accountPasscode(
   { username, password }: Credentials,
   { type, params = {} }: StoredAs,

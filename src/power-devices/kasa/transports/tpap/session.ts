@@ -19,14 +19,14 @@ import { accountPasscode, defaultPasscode, type StoredAs } from './passcode.ts'
 import { prove } from './spake2plus.ts'
 
 /*
- * TP-Link has published nothing about TPAP. Source: python-kasa's pull request 1592 at e708447
- * (transports/tpaptransport.py) and what owners report in its thread, such as the lockout after 15 refused logins.
+ * TP-Link has not documented TPAP. This implementation follows python-kasa's pull request 1592 at e708447
+ * (transports/tpaptransport.py) and the owners' reports in its thread, such as the lockout after 15 failed logins.
  */
 
 const SUITE_P256_SHA256 = 1
 const CIPHER = 'aes_128_ccm'
 const TAG_BYTES = 16
-/** Devices ask for 3000. Hashing cannot be aborted, so no answer may make it last. */
+/** Devices request 3000 iterations. The number is capped because hashing cannot be aborted. */
 const MAX_ITERATIONS = 200_000
 const PAKE_UNBOUND = 0
 const PAKE_ACCOUNT = [2, 5]
@@ -76,7 +76,7 @@ type Passcode = { readonly type: 'userpw' | 'default_userpw'; of(storedAs: Store
 const unsupported = (variant: string): ExchangeFailure =>
   handshakeFailure('unsupported', `it speaks TPAP with ${variant}, which is not supported: ${WAY_OUT}`)
 
-/** TPAP: a SPAKE2+ login in which both sides prove that they know the password, then requests under AES-CCM. */
+/** Implements TPAP: a SPAKE2+ login in which both sides prove that they know the password, then AES-CCM requests. */
 export function tpapHandshake(link: Link): Handshake {
   const pause = new LoginPause(() => link.runtime.monoMs())
   return async (signal) => {
@@ -99,7 +99,7 @@ function postLogin(endpoint: Endpoint, params: object, signal: AbortSignal) {
   return post(endpoint, '/', body, { 'Content-Type': 'application/json' }, signal)
 }
 
-/** Anonymous: it does not count as a login. */
+/** Queries the device's login options. This request is anonymous and does not count as a login attempt. */
 async function askOffer(endpoint: Endpoint, signal: AbortSignal): Promise<Step<Offer>> {
   const first = firstAnswer(await postLogin(endpoint, { sub_method: 'discover' }, signal), 'TPAP')
   if (!first.ok) return first
@@ -137,7 +137,7 @@ async function loginStep<T>(
   if (!reply.ok) return handshakeFailure(reply.cause, reply.what)
   const answer = envelope.safeParse(parseJson(reply.body.toString())).data
   if (answer !== undefined && answer.error_code !== 0) {
-    // Firmware rejects a proof with various codes, and may count each.
+    // Firmware rejects a proof with various codes, and may count each rejection towards a lockout.
     const counts = step === 'pake_share' || LOGIN_REFUSED.includes(answer.error_code)
     return counts ? denial(answer) : unsupported(`a login that fails with error ${answer.error_code}`)
   }
@@ -178,7 +178,7 @@ async function logIn(
   const share = {
     user_share: proof.share.toString('base64'),
     user_confirm: proof.confirm.toString('base64'),
-    // The certificate that this asks for says only who made the device, and is not read.
+    // The nonce requests a certificate that only identifies the manufacturer. The certificate is ignored.
     dac_nonce: tpap.dac ? runtime.randomBytes(32).toString('base64') : undefined,
   }
   const granted = await loginStep(endpoint, 'pake_share', share, grant, signal)
@@ -193,7 +193,10 @@ async function logIn(
   return { ok: true, value: { timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, request } }
 }
 
-/** A message is its sequence number, the ciphertext and the tag. The number is also the end of the nonce. */
+/**
+ * Returns the function that sends requests. A message consists of a sequence number, the ciphertext and the tag. The
+ * nonce ends with the sequence number.
+ */
 function requester(endpoint: Endpoint, path: string, sharedKey: Buffer, firstSeq: number): Session['request'] {
   const derive = (name: string, length: number) =>
     Buffer.from(hkdfSync('sha256', sharedKey, `tp-kdf-salt-aes128-${name}`, `tp-kdf-info-aes128-${name}`, length))
@@ -209,7 +212,7 @@ function requester(endpoint: Endpoint, path: string, sharedKey: Buffer, firstSeq
     const body = Buffer.concat([head, cipher.update(question), cipher.final(), cipher.getAuthTag()])
     const reply = await post(endpoint, path, body, { 'Content-Type': 'application/octet-stream' }, signal, mayLeave)
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
-    // What comes in the clear is never an answer, whatever it says.
+    // An unencrypted reply is never accepted, even if it reports success.
     const clear = envelope.safeParse(parseJson(reply.body.toString())).data
     if (reply.status !== 200 || clear !== undefined) {
       return requestFailure(

@@ -1,6 +1,9 @@
 import { createECDH, createHmac, ECDH, hash, hkdfSync } from 'node:crypto'
 
-/* The prover of SPAKE2+ (RFC 9383) with P-256, SHA-256, HKDF and HMAC. Points are in the uncompressed form of SEC 1. */
+/*
+ * This file implements the SPAKE2+ prover (RFC 9383) with P-256, SHA-256, HKDF and HMAC. Points use the uncompressed
+ * SEC 1 form.
+ */
 
 const CURVE = 'prime256v1'
 const PRIME = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn
@@ -12,7 +15,10 @@ export type ProverInput = {
   readonly context: Buffer
   readonly idProver?: string
   readonly idVerifier?: string
-  /** Big-endian numbers of any length: the two halves of the password's hash, and this login's random number. */
+  /**
+   * Big-endian numbers of any length. `w0` and `w1` are the halves of the password hash, and `x` is random for each
+   * login.
+   */
   readonly w0: Buffer
   readonly w1: Buffer
   readonly x: Buffer
@@ -26,7 +32,9 @@ export type Proof = {
   readonly sharedKey: Buffer
 }
 
-/** Undefined where the verifier's share is not on the curve, or leads to the point at infinity. */
+/**
+ * Computes the proof. Returns undefined if the verifier's share is not on the curve or leads to the point at infinity.
+ */
 export function prove(input: ProverInput): Proof | undefined {
   const points = computePoints(input)
   if (points === undefined) return undefined
@@ -78,7 +86,7 @@ const yOf = (point: Buffer): bigint => numberOf(point.subarray(33))
 const pointAt = (x: bigint, y: bigint): Buffer => Buffer.concat([Buffer.of(4), bytesOf(mod(x)), bytesOf(mod(y))])
 const negate = (point: Buffer): Buffer => pointAt(xOf(point), -yOf(point))
 
-/** Throws for a point that is not on the curve. */
+/** Returns the point in uncompressed form, and throws if it is not on the curve. */
 const checked = (point: Buffer): Buffer => ECDH.convertKey(point, CURVE, undefined, undefined, 'uncompressed') as Buffer
 
 function keyOf(secret: bigint): ECDH {
@@ -88,8 +96,8 @@ function keyOf(secret: bigint): ECDH {
 }
 
 /**
- * Leaves the multiplication by a secret to OpenSSL. Its ECDH yields only the x of kP: of the two points with that x,
- * the right one is the one that P moves to the x of (k + 1)P.
+ * Computes kP with OpenSSL, so that the secret is not handled in JavaScript arithmetic. ECDH yields only the x
+ * coordinate. Of the two points with that x, the correct one gives the x of (k + 1)P when P is added.
  */
 function multiply(point: Buffer, k: bigint): Buffer {
   const even = checked(Buffer.concat([Buffer.of(2), keyOf(k).computeSecret(point)]))
@@ -104,7 +112,7 @@ function add(one: Buffer, other: Buffer): Buffer {
   return pointAt(x, slope * (xOf(one) - x) - yOf(one))
 }
 
-/** By Fermat's little theorem, which takes the same steps for every value. */
+/** Computes the modular inverse by Fermat's little theorem, which takes the same steps for every value. */
 function invert(value: bigint): bigint {
   let result = 1n
   for (const bit of (PRIME - 2n).toString(2)) result = mod(result * result * (bit === '1' ? value : 1n))

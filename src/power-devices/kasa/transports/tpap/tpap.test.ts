@@ -43,7 +43,7 @@ describe('as python-kasa computes it at e708447', () => {
     ['007f', 'ogwdQGduHDNbOgTKiVtFc8EgOspVELO7Gby2vKcir6A='],
     ['0080', 'okawlCrn2AH2lD3TFgh2Nw4K96bdxol/fHfKm8K1r8I='],
     ['0000', 'gJTMR6v/Rw6uRKB/34EhlxNpQB/9I7wuzROBoLfX6H0='],
-  ])('the proof for a w0 that begins with %s', (start, confirm) => {
+  ])('the proof for a w0 that begins with %s matches python-kasa', (start, confirm) => {
     const numbers = { w0: hex(start + 'ab'.repeat(30)), w1: hex('05'), x: hex('07') }
     const proof = prove({
       ...numbers,
@@ -62,11 +62,11 @@ describe('as python-kasa computes it at e708447', () => {
       { type: 'password_sha_with_salt', params: { sha_name: 0, sha_salt: 'c2FsdA==' } },
       '2f6f7d6b53ff987ea462a8810b7f084baee6583de356ad4fe24ad2c49ca63d69',
     ],
-  ])('the passcode of a password stored as %j', (storedAs, passcode) => {
+  ])('the passcode of a password stored as %j matches python-kasa', (storedAs, passcode) => {
     expect(accountPasscode({ username: 'me@example.com', password: 'sécret' }, storedAs, mac)).toBe(passcode)
   })
 
-  test('the passcode of a device without an account', () => {
+  test('the passcode of a device without an account matches python-kasa', () => {
     expect(defaultPasscode(mac)).toBe('19CC511EF00702B10545602453DC5229C514CB80088161D709F279E145DB1D06')
   })
 })
