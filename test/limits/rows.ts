@@ -190,13 +190,13 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'wrong passwords without a wait': {
     constants: ['src/accounts/throttle.ts FREE_FAILURES'],
     tests: [
-      'src/accounts/throttle.test.ts > after five failures the wait doubles up to a minute, even for the right password, and is forgotten in time',
+      'src/accounts/throttle.test.ts > after five failures the login delay doubles up to a minute, applies to the right password too, and eventually resets',
     ],
   },
   'logins waiting for their check': {
     constants: ['src/accounts/throttle.ts MAX_QUEUED_LOGINS'],
     tests: [
-      'src/accounts/throttle.test.ts > of a thousand logins from as many addresses one is checked at a time, and few wait',
+      'src/accounts/throttle.test.ts > a thousand logins from different addresses are checked one at a time, with a short queue',
     ],
   },
   'length of a password and a user name': {
@@ -211,7 +211,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'sessions of a user': {
     constants: ['src/store/accounts.ts MAX_SESSIONS_PER_USER'],
-    tests: ['src/accounts/sessions.test.ts > one session too many ends the oldest of that user only'],
+    tests: ['src/accounts/sessions.test.ts > exceeding the session limit ends the oldest session of that user only'],
   },
   'new sessions while the disk cannot be written': {
     constants: ['src/accounts/sessions.ts MAX_UNSAVED_SESSIONS'],
@@ -264,7 +264,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'wait for a registry that limits requests': {
     constants: ['src/images/registry.ts MAX_RETRY_WAIT_MS'],
     tests: [
-      'src/images/check.test.ts > a short rate limit is sat out, and after a long one nothing is asked, in the next check either',
+      'src/images/check.test.ts > a short rate limit is waited out, and a long one suspends requests into the next check',
     ],
   },
   'time for a check of images': {
@@ -314,7 +314,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'webhook, Alertmanager': {
     tests: [
-      'src/notify/webhook/notifier.test.ts > is shortened where the receiver wants less',
+      'src/notify/webhook/notifier.test.ts > a webhook message is shortened if the receiver rejects its size',
       'test/limits/messages.test.ts > alerts that are too large for an Alertmanager all arrive with short texts',
       'src/engine/alerting/delivery/channels.test.ts > whose rich form is refused goes as plain text, and then to the dead letters',
     ],
@@ -332,9 +332,9 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'src/heartbeats/dead-mans-snitch.ts MAX_MESSAGE_BYTES',
     ],
     tests: [
-      'src/heartbeats/healthchecks.test.ts > is at most 10 kB, and what the server says once it said so; never half a character',
-      'src/heartbeats/uptime-kuma.test.ts > is not sent more than fits into an address',
-      'src/heartbeats/dead-mans-snitch.test.ts > checks in, and with an exit status when something is wrong',
+      'src/heartbeats/healthchecks.test.ts > the ping body is cut at a character boundary to 10 kB or to the limit that the server announces',
+      'src/heartbeats/uptime-kuma.test.ts > the Uptime Kuma message is truncated to fit in a URL',
+      'src/heartbeats/dead-mans-snitch.test.ts > a snitch check-in carries a non-zero exit status when the watchdog is unhealthy',
     ],
   },
   'age of events': {
@@ -476,11 +476,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'output of a power command': {
     constants: ['src/power-devices/command/run.ts MAX_OUTPUT_BYTES'],
-    tests: ['src/power-devices/command/device.test.ts > prints more than 64 KiB: even a valid answer is malformed'],
+    tests: ['src/power-devices/command/device.test.ts > more than 64 KiB of output is malformed, even if it starts with a valid status'],
   },
   'output of a fence agent': {
     constants: ['src/power-devices/fence/device.ts MAX_OUTPUT_BYTES'],
-    tests: ['src/power-devices/fence/device.test.ts > prints more than 256 KiB: the rest is ignored'],
+    tests: ['src/power-devices/fence/device.test.ts > agent output beyond 256 KiB is ignored'],
   },
 }
 
