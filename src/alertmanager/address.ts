@@ -32,11 +32,12 @@ export function redirectSuspicion(url: string): string | undefined {
   const { protocol, hostname, port, pathname } = new URL(url)
   const outside = !ADDRESS.test(hostname) && !INSIDE.test(hostname)
   // `port` is empty if it is the default port of the scheme.
-  if (protocol === 'http:' && port === '443') return 'it says http and names the port of https'
-  if (protocol === 'https:' && port === '80') return 'it says https and names the port of http'
-  if (protocol === 'http:' && port === '' && outside) return 'it says http, and public servers send that on to https'
-  if (pathname === '/') return 'it has no path, and servers send the visitors of their root elsewhere'
-  if (pathname.endsWith('/') && isHook(url)) return 'its path ends with a slash that the hook does not have'
+  if (protocol === 'http:' && port === '443') return 'it uses http with the https port'
+  if (protocol === 'https:' && port === '80') return 'it uses https with the http port'
+  if (protocol === 'http:' && port === '' && outside)
+    return 'it uses http, which public servers usually redirect to https'
+  if (pathname === '/') return 'it has no path, and servers often redirect their root'
+  if (pathname.endsWith('/') && isHook(url)) return 'its path has a trailing slash, which the hook path does not'
   return undefined
 }
 
@@ -52,10 +53,10 @@ export function hookAddress(relay: string): string {
 export type Deaf = { readonly what: string; readonly answer: string; readonly remedy: string }
 
 const ITSELF: Deaf = {
-  what: "Alertmanager's own API, which takes alerts in",
-  answer: 'It answers notifications with 400',
+  what: "Alertmanager's own API, which receives alerts",
+  answer: 'It rejects notifications with HTTP 400',
   remedy:
-    'Give the address of the service that notifies people. Alertmanager itself is named in prometheus.yml, not here.',
+    'Give the address of the service that notifies people. The address of Alertmanager itself belongs in prometheus.yml.',
 }
 
 const another = (what: string, remedy: string): Deaf => ({

@@ -46,7 +46,7 @@ describe('probing webhook URLs', () => {
       severity: 'error',
       path: ['receivers', 0, 'webhook_configs', 0, 'url'],
     })
-    expect(found?.sentence).toContain(`answers with a redirect (301), to ${elsewhere.url}/hooks/alertmanager.`)
+    expect(found?.sentence).toContain(`responds with a redirect (301), to ${elsewhere.url}/hooks/alertmanager.`)
     expect(JSON.stringify(found)).not.toContain('hunter2')
     expect([server.asked, elsewhere.asked]).toEqual([['HEAD /hooks/alertmanager?token=hunter2 '], []])
   })
@@ -56,8 +56,8 @@ describe('probing webhook URLs', () => {
     [301, true, 'error', 'empty GET'],
     [302, true, 'error', 'empty GET'],
     [303, true, 'error', 'empty GET'],
-    [307, true, 'note', 'get there'],
-    [308, true, 'note', 'get there'],
+    [307, true, 'note', 'alerts arrive'],
+    [308, true, 'note', 'alerts arrive'],
     [308, false, 'error', 'does not follow'],
     [304, true, 'error', 'does not follow'],
   ])(

@@ -35,9 +35,9 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<F
   if (answer.ok && NO_HEAD.has(answer.status)) answer = await ask('POST')
   if (!answer.ok) {
     return finding('warning', 'url-unreachable', addressEntry(hook), {
-      sentence: `${shownAddress(url)} does not answer here: ${answer.sentence}.`,
+      sentence: `${shownAddress(url)} is not reachable from this machine: ${answer.sentence}.`,
       why: 'If Alertmanager does not reach it either, nobody is notified.',
-      remedy: 'Ask from the machine on which Alertmanager runs.',
+      remedy: 'Run this check on the machine that runs Alertmanager.',
     })
   }
   if (answer.status < 300 || answer.status >= 400) return undefined
@@ -45,7 +45,7 @@ async function probe(hook: Webhook, url: string, signal: AbortSignal): Promise<F
   const goal = typeof location === 'string' && URL.canParse(location, url) ? new URL(location, url).href : undefined
   const { severity, why } = redirected(answer.status, goal !== undefined && follows(hook))
   return finding(severity, 'url-redirects', addressEntry(hook), {
-    sentence: `${shownAddress(url)} answers with a redirect (${answer.status})${goal === undefined ? '' : `, to ${shownAddress(goal)}`}.`,
+    sentence: `${shownAddress(url)} responds with a redirect (${answer.status})${goal === undefined ? '' : `, to ${shownAddress(goal)}`}.`,
     why,
     remedy: 'Give the final address, and set follow_redirects: false.',
   })
@@ -63,7 +63,7 @@ function redirected(status: number, followed: boolean): Pick<Finding, 'severity'
   if (followed && (status === 307 || status === 308)) {
     return {
       severity: 'note',
-      why: 'Alertmanager follows it, and the alerts get there: one more address that must work.',
+      why: 'Alertmanager follows it, and the alerts arrive, but delivery depends on one more URL.',
     }
   }
   if (followed && [301, 302, 303].includes(status)) {

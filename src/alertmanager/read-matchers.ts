@@ -46,7 +46,7 @@ export function pairs(entry: Entry, operator: Operator, notes: Notes): Matcher[]
 
 function invalid(entry: Entry, sentence: string, notes: Notes): void {
   const remedy = sentence.includes('regular expression')
-    ? 'Write it without that; alertname!~"..." says what must not match.'
+    ? 'Use only Go syntax. To exclude values, use a negative matcher such as alertname!~"...".'
     : 'Write it as severity="critical" or alertname=~"Host.*", in single quotes where YAML needs them.'
   notes.refuse(entry, 'matcher-invalid', `A matcher cannot be read: ${sentence}.`, remedy)
 }
@@ -55,9 +55,9 @@ function understood(entry: Entry, { test, name }: Matcher, notes: Notes): void {
   if (test !== undefined) return
   notes.findings.push(
     finding('warning', 'matcher-not-understood', entry, {
-      sentence: `The regular expression for \`${name}\` is not understood here.`,
-      why: 'It is taken as one that never matches, so what is said of this route may be wrong.',
-      remedy: 'Ask `amtool config routes test` where alerts go, or write the expression in a simpler way.',
+      sentence: `The regular expression for \`${name}\` cannot be evaluated by this check.`,
+      why: 'It is treated as never matching, so the findings for this route may be wrong.',
+      remedy: 'Check the routing with `amtool config routes test`, or simplify the expression.',
     }),
   )
 }

@@ -18,11 +18,11 @@ export function receiverText(
     ] as const
   ).map(([letter, relay]) => webhook(hookAddress(relay), letter))
   return `route:
-  # Keep what your own route already has; everything goes to the relays unless another route takes it.
+  # Keep your existing route settings. Alerts go to the relays unless another route matches them.
   receiver: ${NAME}
   group_by: [alertname, cluster]
   routes:
-    # The sign of life. Sent every minute: it is evaluated every 30s, and sent if the last time was over 45s ago.
+    # This heartbeat is sent every minute: it is evaluated every 30s and repeated if it is older than 45s.
     - matchers: [${quoted(`alertname=${JSON.stringify(deadMan)}`)}]
       receiver: ${NAME}
       group_wait: 0s
@@ -46,7 +46,7 @@ function webhook(url: string, letter: string): string {
           follow_redirects: false
           authorization:
             type: Bearer
-            # Put the token of the hook of this relay into this file, readable for Alertmanager only.
+            # Store this relay's hook token in this file, and make it readable only by Alertmanager.
             credentials_file: /etc/alertmanager/${NAME}-${letter}.token
 `
 }

@@ -9,7 +9,7 @@ export type EtcdSettings = GatewaySettings & { readonly prefix: string; readonly
 type Entry = { readonly revision: number; readonly text: string }
 type Found = Map<string, Entry>
 
-const MALFORMED = failure('malformed-answer', 'etcd’s answer lacks what was asked for.')
+const MALFORMED = failure('malformed-answer', 'The response from etcd is incomplete.')
 
 /**
  * Implements the shared store on etcd's v3 JSON API, as of etcd 3.4.23: bytes are base64, 64-bit numbers are strings,

@@ -20,7 +20,7 @@ const REFUSALS: readonly (readonly [RegExp, EtcdCode, string])[] = [
   [
     /database space exceeded/,
     'full',
-    'etcd is full and takes no writes. Compact and defragment it, then run `etcdctl alarm disarm`.',
+    'etcd is full and rejects writes. Compact and defragment it, then run `etcdctl alarm disarm`.',
   ],
   [/permission denied/, 'forbidden', 'etcd denies access. Grant the user `readwrite` on `pair.prefix`.'],
   [/invalid auth token|user name is empty|revision .*is old/, 'login-needed', 'A login is needed: set `pair.login`.'],
@@ -28,21 +28,25 @@ const REFUSALS: readonly (readonly [RegExp, EtcdCode, string])[] = [
   [
     /authentication is not enabled/,
     'login-refused',
-    'etcd has no logins. Run `etcdctl auth enable`, or remove `pair.login`.',
+    'Authentication is not enabled in etcd. Run `etcdctl auth enable`, or remove `pair.login`.',
   ],
-  [/CommonName/, 'login-refused', 'With logins enabled, etcd takes only a client certificate without a common name.'],
-  [/too many operations/, 'too-large', 'etcd takes too few operations at once. Set `--max-txn-ops` to 128 or more.'],
+  [
+    /CommonName/,
+    'login-refused',
+    'With authentication enabled, etcd accepts only a client certificate without a common name.',
+  ],
+  [
+    /too many operations/,
+    'too-large',
+    'etcd allows too few operations per transaction. Set `--max-txn-ops` to 128 or more.',
+  ],
   [
     /request is too large|larger than max/,
     'too-large',
-    'A row is larger than etcd takes. Raise its `--max-request-bytes`.',
+    'A row exceeds etcd’s request size limit. Raise its `--max-request-bytes`.',
   ],
   [/requested lease not found/, 'no-lease', 'The lease has expired.'],
-  [
-    /no leader|leader changed|request timed out/,
-    'no-quorum',
-    'No majority of etcd’s members can be reached from there.',
-  ],
+  [/no leader|leader changed|request timed out/, 'no-quorum', 'This etcd member cannot reach a quorum.'],
 ]
 
 export function refusalOf(status: number, said: string): CodedFailure<EtcdCode> {

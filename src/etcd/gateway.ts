@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import type { Revealable } from '../config/secret.ts'
 import { isRecord, parseJsonObject } from '../core/json.ts'
+import { spell } from '../core/phrase.ts'
 import { type CodedFailure, failure, type Result } from '../core/result.ts'
 import { exchange } from '../http-client/exchange.ts'
 import { connectionFailure, type EtcdCode, refusalOf } from './failures.ts'
@@ -141,8 +142,9 @@ async function post(
   const open = () => request(url, { method: 'POST', agent, headers })
   const end = await exchange(open, { body, timeoutMs, maxBytes: MAX_ANSWER_BYTES })
   if (end.ok) return answerOf(end.incoming.statusCode ?? 0, end.text)
-  if (end.cause === 'timeout') return failure('timeout', `No answer within ${timeoutMs} ms.`)
-  if (end.cause === 'too-large') return failure('too-large', `etcd's answer is larger than ${MAX_ANSWER_BYTES} bytes.`)
+  if (end.cause === 'timeout') return failure('timeout', `No response within ${spell(timeoutMs)}.`)
+  if (end.cause === 'too-large')
+    return failure('too-large', `The response from etcd is larger than ${MAX_ANSWER_BYTES} bytes.`)
   return connectionFailure(end.detail, end.stale)
 }
 

@@ -6,7 +6,7 @@ import { pinning } from '../tls/pinning.ts'
 
 /** Returns the HTTP settings that all heartbeat types share. */
 export const callKeys = () => ({
-  timeout: duration(100, 60_000).prefault('10s').describe('How long one call may take.'),
+  timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
   tls: pinning().optional(),
 })
 
@@ -16,7 +16,7 @@ export function addressOf(secret: string): URL | undefined {
   return url !== null && (url.protocol === 'https:' || url.protocol === 'http:') ? url : undefined
 }
 
-export const NO_ADDRESS = 'the secret holds no address that begins with https:// or http://'
+export const NO_ADDRESS = 'the secret is not a URL that begins with https:// or http://'
 
 /** Returns a copy of the URL with escaped segments appended to its path. The query is kept. */
 export function below(url: URL, ...parts: readonly string[]): URL {
@@ -71,13 +71,13 @@ export function unanswered({ code, sentence }: HttpFailure): Missed {
  */
 export function outcomeOf({ status, retryAfterMs }: HttpAnswer): BeatOutcome {
   if (status >= 200 && status < 300) return TAKEN
-  const said = `it answered ${status}`
+  const said = `the server returned HTTP ${status}`
   if (status >= 300 && status < 400) {
     return missed('rejected', `${said}, a redirect, which is not followed: give the final address`)
   }
   if (status === 401 || status === 403) return missed('credentials-refused', `${said}: access was denied`)
   if (status === 404 || status === 410) return missed('not-found', `${said}: the address was not found`)
-  if (status === 429) return missed('rate-limited', `${said}: it was called too often`, retryAfterMs)
+  if (status === 429) return missed('rate-limited', `${said}: too many requests`, retryAfterMs)
   if (status >= 500) return missed('server-error', said, retryAfterMs)
   return missed('rejected', said)
 }

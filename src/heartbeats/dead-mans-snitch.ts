@@ -18,12 +18,12 @@ import { cutBytes, reportLine } from './report-text.ts'
 /** The configuration of a `dead-mans-snitch` heartbeat. */
 export const schema = z.strictObject({
   token: secret('token').describe(
-    'The token of the snitch: the part after the last slash of its check-in URL. Whoever has it can report the watchdog as healthy.',
+    'The token of the snitch: the part after the last slash of its check-in URL. Anyone who has it can report the watchdog as healthy.',
   ),
   base: z
     .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://nosnch.in' })
     .prefault('https://nosnch.in')
-    .describe('Where snitches check in.'),
+    .describe('The base URL for check-ins.'),
   ...callKeys(),
 })
 

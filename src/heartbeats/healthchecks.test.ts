@@ -185,13 +185,13 @@ describe('rejected pings', () => {
     server.mode = 'garbage'
     expect(await (await byUuid()).beat(HEALTHY, never)).toMatchObject({
       code: 'malformed-answer',
-      sentence: expect.stringMatching(/^it answered 200, but not as Healthchecks does/),
+      sentence: expect.stringMatching(/^the response \(HTTP 200\) is not from Healthchecks/),
     })
     server.mode = 'error'
     expect(await (await byUuid()).beat(HEALTHY, never)).toEqual({
       ok: false,
       code: 'server-error',
-      sentence: 'it answered 500',
+      sentence: 'the server returned HTTP 500',
     })
   })
 })

@@ -24,7 +24,7 @@ export const schema = z
     url: secret('token')
       .optional()
       .describe(
-        'The ping URL of the check, as Healthchecks shows it: by uuid, or by ping key and slug. A secret: whoever has it can report the watchdog as healthy.',
+        'The ping URL of the check, as Healthchecks shows it: by uuid, or by ping key and slug. Keep it secret: anyone who has it can report the watchdog as healthy.',
       ),
     pingKey: secret('token').optional().describe('In place of `url`: the ping key of the project.'),
     slug: z
@@ -35,11 +35,11 @@ export const schema = z
     base: z
       .url({ protocol: /^https?$/, error: 'the address of a server is expected, such as https://hc-ping.com' })
       .prefault('https://hc-ping.com')
-      .describe('With `pingKey`: where pings go. Of a server of your own: `https://HOST/ping`.'),
+      .describe('With `pingKey`: the base URL for pings. For a self-hosted server, use `https://HOST/ping`.'),
     create: z
       .boolean()
       .default(false)
-      .describe('With a slug: have the check made by its first ping (`?create=1`) where there is none.'),
+      .describe('With a slug: create the check on the first ping (`?create=1`) if it does not exist.'),
     ...callKeys(),
   })
   .refine(({ url, pingKey, slug }) => (url === undefined) !== (pingKey === undefined && slug === undefined), {
@@ -48,7 +48,7 @@ export const schema = z
   })
   .refine(({ pingKey, slug }) => (pingKey === undefined) === (slug === undefined), {
     path: ['slug'],
-    error: 'a ping key and a slug belong together',
+    error: 'pingKey and slug must be set together',
   })
 
 type HealthchecksSettings = SettingsOf<typeof schema>
@@ -132,7 +132,7 @@ export class Healthchecks implements HeartbeatSender {
     const words = status === 200 ? text.slice(0, 100) : ''
     if (status === 404 || /\(not found\)/i.test(words)) return missed('not-found', this.#unknown(status))
     if (status === 429 || /\(rate limited\)/i.test(words)) {
-      return missed('rate-limited', 'Healthchecks takes at most 5 pings of a check a minute', retryAfterMs)
+      return missed('rate-limited', 'Healthchecks accepts at most 5 pings per minute for each check', retryAfterMs)
     }
     if (status === 409) {
       return missed(
@@ -145,7 +145,7 @@ export class Healthchecks implements HeartbeatSender {
     }
     // Healthchecks responds with a word or two of plain text. Anything else is probably a login page or a proxy.
     if (status >= 200 && status < 300 && (text.length > MAX_ANSWER || text.includes('<'))) {
-      return missed('malformed-answer', `it answered ${status}, but not as Healthchecks does: is this its ping URL?`)
+      return missed('malformed-answer', `the response (HTTP ${status}) is not from Healthchecks: check the ping URL`)
     }
     return status === 201 ? TAKEN : outcomeOf(answer)
   }

@@ -45,7 +45,7 @@ test('the Uptime Kuma message is truncated to fit in a URL', async () => {
 
 test.each([404, 500, 200])('a paused or unknown monitor is reported as not found (status %i)', async (status) => {
   manners.unknownStatus = status
-  const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): is it paused, or deleted?`
+  const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
   expect(await (await kuma('/api/push/other')).beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
   manners.monitors.set('tOkEn', { active: false, pushes })
   expect(await (await kuma()).beat(HEALTHY, never)).toEqual({ ok: false, code: 'not-found', sentence })
@@ -67,7 +67,7 @@ test('an Uptime Kuma response with ok: false is a failure', async () => {
   expect(await (await kuma()).beat(HEALTHY, never)).toEqual({
     ok: false,
     code: 'rejected',
-    sentence: 'Uptime Kuma did not take it (ok: false)',
+    sentence: 'Uptime Kuma rejected the heartbeat (ok: false)',
   })
 })
 

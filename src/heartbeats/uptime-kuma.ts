@@ -21,7 +21,7 @@ import { cutBytes, reportLine } from './report-text.ts'
 /** The configuration of an `uptime-kuma` heartbeat. */
 export const schema = z.strictObject({
   url: secret('token').describe(
-    'The push URL of a monitor of type Push, as Uptime Kuma shows it (`https://HOST/api/push/TOKEN...`). A secret: whoever has it can report the watchdog as healthy.',
+    'The push URL of a monitor of type Push, as Uptime Kuma shows it (`https://HOST/api/push/TOKEN...`). Keep it secret: anyone who has it can report the watchdog as healthy.',
   ),
   ...callKeys(),
 })
@@ -89,17 +89,17 @@ function outcomeFrom(answer: HttpAnswer): BeatOutcome {
   const said = wordOf(text)
   // Depending on its version, Kuma sends this error with status 404, 500 or 200.
   if (status === 404 || (said?.ok === false && /not found or not active/i.test(said.msg))) {
-    const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): is it paused, or deleted?`
+    const sentence = `Uptime Kuma has no active Push monitor with this URL (${status}): check whether it is paused or deleted`
     return missed('not-found', sentence)
   }
   if (status < 200 || status >= 300) return outcomeOf(answer)
   if (said === undefined) {
     return missed(
       'malformed-answer',
-      `it answered ${status}, but not as Uptime Kuma does: is this the URL of a Push monitor?`,
+      `the response (HTTP ${status}) is not from Uptime Kuma: check that the URL belongs to a Push monitor`,
     )
   }
-  return said.ok ? TAKEN : missed('rejected', 'Uptime Kuma did not take it (ok: false)')
+  return said.ok ? TAKEN : missed('rejected', 'Uptime Kuma rejected the heartbeat (ok: false)')
 }
 
 function wordOf(text: string): { readonly ok: boolean; readonly msg: string } | undefined {

@@ -65,12 +65,12 @@ test('a URL heartbeat sends a body and a token if configured', async () => {
 })
 
 test.each([
-  [301, 'rejected', 'it answered 301, a redirect, which is not followed: give the final address'],
-  [401, 'credentials-refused', 'it answered 401: access was denied'],
-  [404, 'not-found', 'it answered 404: the address was not found'],
-  [418, 'rejected', 'it answered 418'],
-  [429, 'rate-limited', 'it answered 429: it was called too often'],
-  [503, 'server-error', 'it answered 503'],
+  [301, 'rejected', 'the server returned HTTP 301, a redirect, which is not followed: give the final address'],
+  [401, 'credentials-refused', 'the server returned HTTP 401: access was denied'],
+  [404, 'not-found', 'the server returned HTTP 404: the address was not found'],
+  [418, 'rejected', 'the server returned HTTP 418'],
+  [429, 'rate-limited', 'the server returned HTTP 429: too many requests'],
+  [503, 'server-error', 'the server returned HTTP 503'],
 ])('a URL heartbeat fails on status %i', async (status, code, sentence) => {
   answer = { status, headers: { location: '/elsewhere', 'retry-after': '7' } }
   const waits = status === 429 || status === 503 ? { retryAfterMs: 7_000 } : {}

@@ -18,20 +18,22 @@ import { cutBytes, reportText } from './report-text.ts'
 /** The configuration of a `url` heartbeat. */
 export const schema = z.strictObject({
   url: secret('token').describe(
-    'Called while the watchdog is healthy, and only then. A secret: whoever has it can report the watchdog as healthy.',
+    'The URL to request while the watchdog is healthy. Keep it secret: anyone who has it can report the watchdog as healthy.',
   ),
   failUrl: secret('token')
     .optional()
     .describe(
-      'Called instead when something is wrong. Without it nothing is called then, and the missing call raises the alarm.',
+      'The URL to request while the watchdog is unhealthy. Without it, no request is sent, and the missing heartbeat raises the alarm.',
     ),
   method: z
     .enum(['GET', 'POST', 'PUT', 'HEAD'])
     .default('GET')
     .describe(
-      'How it is called. POST and PUT carry a few lines of text: that the watchdog is healthy, or what is wrong.',
+      'The HTTP method. POST and PUT send a short text that says that the watchdog is healthy or lists its problems.',
     ),
-  token: secret('token').optional().describe('Sent as `Authorization: Bearer ...`, where the service wants that.'),
+  token: secret('token')
+    .optional()
+    .describe('A token to send as `Authorization: Bearer ...`, if the service requires one.'),
   ...callKeys(),
 })
 

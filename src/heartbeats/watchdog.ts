@@ -27,10 +27,8 @@ export const schema = z.strictObject({
       return url !== null && url.username === '' && url.password === '' && url.search === '' && url.hash === ''
     }, ADDRESS_EXPECTED)
     .describe('The HTTP address of the other watchdog. Behind a proxy, include the path.'),
-  expectedAs: entryName().describe(
-    'The name under which it expects this watchdog: that of its entry in `deadman.expect`.',
-  ),
-  token: secret('token').describe('The token of that entry there, or of its `hooks`.'),
+  expectedAs: entryName().describe('The name of this watchdog’s entry in the other watchdog’s `deadman.expect`.'),
+  token: secret('token').describe('The token of that entry, or the other watchdog’s `hooks` token.'),
   ...callKeys(),
 })
 

@@ -2,6 +2,7 @@ import { type ClientRequest, request as plainRequest, type RequestOptions } from
 import { request as tlsRequest } from 'node:https'
 import { connect, isIP, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import { spell } from '../core/phrase.ts'
 import type { Failure } from '../core/result.ts'
 import { loadPin, type Pin, type Pinning } from '../tls/pinning.ts'
 import { type Broken, exchange } from './exchange.ts'
@@ -107,15 +108,15 @@ function ownConnection(url: URL, pin: Pin | undefined, onTcp: (socket: Socket) =
 
 function failureOf({ cause, detail, sent }: Broken, timeoutMs: number, maxBytes: number): HttpFailure {
   if (cause === 'aborted') return failed('aborted', 'the call was cancelled', sent)
-  if (cause === 'timeout') return failed('timeout', `no complete answer in ${timeoutMs} ms`, sent)
+  if (cause === 'timeout') return failed('timeout', `no complete response within ${spell(timeoutMs)}`, sent)
   if (cause === 'late') return failed('timeout', 'the request could not be sent in time', false)
   if (cause === 'invalid') return failed('unreachable', `the request cannot be made (${detail})`, false)
   if (cause === 'untrusted') return failed('tls', detail, false)
-  if (cause === 'too-large') return failed('malformed-answer', `its answer is larger than ${maxBytes} bytes`, true)
+  if (cause === 'too-large') return failed('malformed-answer', `the response is larger than ${maxBytes} bytes`, true)
   if (/^(?:ERR_TLS|CERT_|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED|ERR_SSL|EPROTO)/.test(detail)) {
     return failed('tls', `the secure connection was refused (${detail})`, false)
   }
-  if (detail.startsWith('HPE_')) return failed('malformed-answer', `it does not answer in HTTP (${detail})`, true)
+  if (detail.startsWith('HPE_')) return failed('malformed-answer', `the response is not valid HTTP (${detail})`, true)
   const mayHaveArrived = (sent || cause === 'truncated') && !NOT_SENT.has(detail)
   return failed('unreachable', `the connection failed (${detail})`, mayHaveArrived)
 }

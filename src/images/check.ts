@@ -56,7 +56,7 @@ export async function checkImages(request: CheckRequest): Promise<ImageReport> {
 /** Downgrades `missing` to `unknown` if it is not certain that the image will be pulled. */
 function weighed(verdict: Verdict, doubt: string | undefined): Verdict {
   if (verdict.state !== 'missing' || doubt === undefined) return verdict
-  return { state: 'unknown', why: `${verdict.why} It may never be pulled, though: ${doubt}.` }
+  return { state: 'unknown', why: `${verdict.why} However, it may never be pulled: ${doubt}.` }
 }
 
 function gather({ sources, ignore }: CheckRequest): { used: Used[]; skipped: Remark[]; unread: Remark[] } {
@@ -78,7 +78,7 @@ function gather({ sources, ignore }: CheckRequest): { used: Used[]; skipped: Rem
       use.doubt &&= doubt
     } else if (used.size < MAX_IMAGES) used.set(image, { image, places: [place], parsed, doubt })
     else {
-      unread.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Name fewer folders.` })
+      unread.push({ place, why: `Only the first ${MAX_IMAGES} images are checked. Search fewer folders.` })
       break
     }
   }

@@ -80,7 +80,7 @@ export class Registry {
     if (!answer.ok) return answer
     if (answer.status === 404) return { ok: true, exists: false }
     if (answer.status !== 200) return this.#refusal(answer)
-    if (header(answer, 'content-type').includes('html')) return this.#failure('answers with a web page')
+    if (header(answer, 'content-type').includes('html')) return this.#failure('responded with a web page')
     const digest = header(answer, 'docker-content-digest')
     return { ok: true, exists: true, digest: DIGEST.test(digest) ? digest : undefined }
   }
@@ -152,7 +152,7 @@ export class Registry {
     const realm = /^bearer /i.test(challenge) ? URL.parse(field('realm') ?? '') : null
     if (realm === null) return basic === undefined ? this.#refusal(refusal) : { ok: true, authorization: basic }
     if (realm.protocol !== 'https:' && this.#origin.startsWith('https:'))
-      return this.#failure('asks for a login without TLS, which is not sent')
+      return this.#failure('asked for a login without TLS, so no credentials were sent')
     realm.searchParams.set('service', field('service') ?? '')
     realm.searchParams.set('scope', field('scope') ?? `repository:${repository}:pull`)
     const answer = await this.#call('GET', realm, basic)
@@ -182,7 +182,7 @@ export class Registry {
     })
     this.#failuresInARow = answer.ok ? 0 : this.#failuresInARow + 1
     if (!answer.ok) {
-      const failure = this.#failure(`cannot be asked: ${answer.sentence}`)
+      const failure = this.#failure(`cannot be queried: ${answer.sentence}`)
       if (this.#failuresInARow === MAX_FAILURES_IN_A_ROW) this.#closed = failure
       return failure
     }
@@ -195,12 +195,14 @@ export class Registry {
   }
 
   #paused(): Failure {
-    return this.#failure(`limits requests, and is not asked again for ${spell(this.pausedUntilMs - Date.now())}`)
+    return this.#failure(
+      `is rate-limiting requests and will not be queried again for ${spell(this.pausedUntilMs - Date.now())}`,
+    )
   }
 
   #refusal({ status }: HttpAnswer): Failure {
-    if (status !== 401 && status !== 403) return this.#failure(`answers with HTTP ${status}`)
-    const cause = this.#access.login === undefined ? 'it needs a login' : 'the login is wrong or may not read it'
+    if (status !== 401 && status !== 403) return this.#failure(`returned HTTP ${status}`)
+    const cause = this.#access.login === undefined ? 'it needs a login' : 'the login is wrong or lacks read access'
     return this.#failure(`denies access: the repository does not exist, or ${cause}`)
   }
 

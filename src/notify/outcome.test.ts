@@ -40,7 +40,7 @@ describe('unsuccessful responses', () => {
       ok: false,
       code: 'rate-limited',
       advice: 'later',
-      sentence: 'it answered 429: slow down',
+      sentence: 'the server returned HTTP 429: slow down',
       retryAfterMs: 1500,
       mayHaveArrived: false,
     })

@@ -27,7 +27,7 @@ export function unanswered(failure: HttpFailure): Refused {
  */
 export function refusedBy(answer: HttpAnswer, words = ''): Refused {
   const { status, retryAfterMs, sentBytes } = answer
-  const said = words === '' ? `it answered ${status}` : `it answered ${status}: ${words}`
+  const said = words === '' ? `the server returned HTTP ${status}` : `the server returned HTTP ${status}: ${words}`
   const wait = retryAfterMs === undefined ? {} : { retryAfterMs }
   if (status === 429) return refused('rate-limited', 'later', said, wait)
   if (status === 408 || status === 425) return refused('timeout', 'later', said, wait)
@@ -36,7 +36,7 @@ export function refusedBy(answer: HttpAnswer, words = ''): Refused {
   if (status === 404 || status === 410) return refused('not-found', 'never', said)
   if (status === 413) {
     const size = sentBytes === undefined ? '' : ` of ${sentBytes.toLocaleString('en')} bytes`
-    return refused('too-large', 'plain', `the message${size} is too large for it: ${said}`)
+    return refused('too-large', 'plain', `the message${size} is too large: ${said}`)
   }
   if (status >= 300 && status < 400) {
     return refused('rejected', 'never', `${said}, a redirect, which is not followed: give the final address`)

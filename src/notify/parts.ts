@@ -71,11 +71,15 @@ export async function rest(restMs: number, signal: AbortSignal): Promise<Refusal
 /** Returns the failure for a post that is not attempted because the rate limit is exhausted. */
 function exhausted(restMs: number): Refusal {
   const retryAfterMs = Math.ceil(restMs)
-  return refused('rate-limited', 'later', `it takes the next post in ${spell(retryAfterMs)}`, { retryAfterMs })
+  return refused('rate-limited', 'later', `rate-limited: the next post is allowed in ${spell(retryAfterMs)}`, {
+    retryAfterMs,
+  })
 }
 
 function tooSlow(): Refusal {
-  return refused('timeout', 'later', 'it answers slowly: more posts are to follow', { retryAfterMs: 0 })
+  return refused('timeout', 'later', 'the server is slow, so the remaining posts are sent in the next attempt', {
+    retryAfterMs: 0,
+  })
 }
 
 /** Packs consecutive items into as few groups as possible, and at least one. An oversized item gets its own group. */

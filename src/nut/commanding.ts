@@ -60,7 +60,7 @@ export async function forceShutdown(unit: NutUnit, timeoutMs: number): Promise<U
   return {
     ok: true,
     code: 'done',
-    sentence: `Forced shutdown is set on ${unit.name}: everything that monitors it shuts down now.`,
+    sentence: `Forced shutdown is set on ${unit.name}: all its clients will shut down now.`,
   }
 }
 
@@ -81,7 +81,7 @@ async function tracked(
   if (!outcome.ok) return outcome
   if (outcome.value === 'SUCCESS') return { ok: true, code: 'done', sentence: `${unit.name} accepted ${what}.` }
   if (outcome.value === 'SENT' || outcome.value === 'PENDING') {
-    return { ok: true, code: 'sent', sentence: `${what} was sent to ${unit.name}, which has not answered yet.` }
+    return { ok: true, code: 'sent', sentence: `${what} was sent to ${unit.name}, which has not confirmed it yet.` }
   }
   return { ok: false, code: 'refused', sentence: `${unit.name} rejected ${what}: ${outcome.value}.` }
 }

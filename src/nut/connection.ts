@@ -81,7 +81,7 @@ export class NutConnection {
     if (this.#ended !== undefined) return Promise.resolve(this.#ended)
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        this.#end(failure('timeout', `upsd at ${this.server} did not answer ${words[0]} in time.`))
+        this.#end(failure('timeout', `upsd at ${this.server} did not respond to ${words[0]} in time.`))
       }, this.#timeoutMs)
       const end: Waiting['end'] = (outcome) => {
         clearTimeout(timer)

@@ -89,7 +89,7 @@ const BY_WORD: Readonly<Record<string, readonly [NutFailure, string]>> = {
   'PASSWORD-REQUIRED': ['access-denied', 'requires a password'],
   'INVALID-USERNAME': ['access-denied', 'rejects this user'],
   'INVALID-PASSWORD': ['access-denied', 'rejects this password'],
-  'UNKNOWN-UPS': ['unknown-ups', 'has no UPS of this name'],
+  'UNKNOWN-UPS': ['unknown-ups', 'has no UPS with this name'],
   'DATA-STALE': ['data-stale', 'has stale data: its driver gets no updates from the UPS'],
   'DRIVER-NOT-CONNECTED': ['driver-not-connected', 'has no driver for the UPS'],
   'FEATURE-NOT-CONFIGURED': ['not-supported', 'has no certificate, so TLS is not available'],
@@ -103,6 +103,6 @@ const BY_WORD: Readonly<Record<string, readonly [NutFailure, string]>> = {
 /** Converts an error response such as `ERR ACCESS-DENIED` to a failure. */
 export function errorOf(server: string, words: readonly string[]): NutOutcome<never> {
   const word = words[1] ?? 'UNKNOWN'
-  const [code, what] = BY_WORD[word] ?? (['refused', `says ${word.slice(0, 60)}`] as const)
+  const [code, what] = BY_WORD[word] ?? (['refused', `returned the error ${word.slice(0, 60)}`] as const)
   return failure(code, `upsd at ${server} ${what}.`)
 }

@@ -34,7 +34,7 @@ export class UnitPoll {
   #number = 0
   #failures = 0
   #failedUntilMs = Number.NEGATIVE_INFINITY
-  #lastFailure: NutOutcome<never> = failure('unreachable', 'It was not asked yet.')
+  #lastFailure: NutOutcome<never> = failure('unreachable', 'The UPS has not been polled yet.')
 
   constructor(unit: NutUnit, parts: PollParts) {
     this.unit = unit

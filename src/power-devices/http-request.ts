@@ -48,9 +48,9 @@ export function jsonOf<T>(
     const redirect =
       httpsPortOf(answer.value) === undefined ? ', a redirect' : ', a redirect to HTTPS: configure that address'
     const hint = status === 404 ? '; check the address and the driver' : status < 400 ? redirect : ''
-    return failed('refused', `it answers HTTP ${status}${hint}`, switches)
+    return failed('refused', `it returned HTTP ${status}${hint}`, switches)
   }
   const parsed = shape.safeParse(parseJson(text))
   if (parsed.success) return { ok: true, value: parsed.data }
-  return failed('malformed-answer', 'its answer is not what this kind of device sends', switches)
+  return failed('malformed-answer', 'the response is not valid for this kind of device', switches)
 }

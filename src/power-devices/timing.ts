@@ -5,10 +5,10 @@ export type Timing = { readonly timeout: number; readonly verifyWithin: number }
 
 /** Returns the timing settings that all drivers based on `VerifiedDevice` share, with the given defaults. */
 export const timingKeys = (timeout = '5s', verifyWithin = '5s') => ({
-  timeout: duration(100, 120_000).prefault(timeout).describe('How long to wait for each answer.'),
+  timeout: duration(100, 120_000).prefault(timeout).describe('The timeout for each response.'),
   verifyWithin: duration(0, 300_000)
     .prefault(verifyWithin)
-    .describe('How long after OFF or ON the outlet is read again until it reports the wanted state.'),
+    .describe('How long to keep reading the outlet after OFF or ON until it reports the requested state.'),
 })
 
 /** Returns the maximum duration of a call: a reading with one retry, the command, and reading back. */

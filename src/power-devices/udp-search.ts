@@ -51,5 +51,5 @@ export async function searchByUdp<Found extends { readonly address: string }>(
   signal?.removeEventListener('abort', end)
   socket.close()
   if (error === undefined) return { ok: true, value: [...found.values()] }
-  return failed('unreachable', `asking ${address} for ${search.what} failed: ${error.code}`)
+  return failed('unreachable', `searching ${address} for ${search.what} failed: ${error.code}`)
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SecretMissing } from '../config/secret.ts'
-import { formatDuration } from '../config/values.ts'
+import { spell } from '../core/phrase.ts'
 import { tame } from '../core/visible.ts'
 import {
   type DeviceErrorCode,
@@ -69,7 +69,7 @@ export function failed(code: DeviceErrorCode, sentence: string, mayHaveLanded = 
 
 const MAX_TEXT_CHARACTERS = 128
 const READ_BACK_PAUSE_MS = 400
-const NO_TIMER = failed('not-supported', 'it has no timer of its own')
+const NO_TIMER = failed('not-supported', 'it has no built-in timer')
 
 /** Sanitizes text from a device into one short line. Returns undefined if the value is empty or not a string. */
 export function deviceText(value: unknown): string | undefined {
@@ -176,7 +176,7 @@ export class VerifiedDevice implements PowerDevice {
     const { deviceId, outlets } = seen.value
     this.#deviceId ??= deviceId
     if (deviceId === this.#deviceId) return { ok: true, value: outlets }
-    return failed('identity-mismatch', `device ${deviceId} answers instead of ${this.#deviceId}`)
+    return failed('identity-mismatch', `device ${deviceId} responded instead of ${this.#deviceId}`)
   }
 
   async #read(outlet: string, call: Call): Promise<Outcome<OutletReading>> {
@@ -236,7 +236,7 @@ export class VerifiedDevice implements PowerDevice {
     try {
       const outcome = await work({ signal: call.signal })
       if (outcome.ok || outcome.error.code !== 'aborted' || call.signal.reason !== 'timeout') return outcome
-      return failed('timeout', `no result within ${formatDuration(ms)}`, outcome.error.mayHaveLanded)
+      return failed('timeout', `no result within ${spell(ms)}`, outcome.error.mayHaveLanded)
     } catch (error) {
       if (!(error instanceof SecretMissing)) throw error
       // The secret may have disappeared between a command and its read-back, so the command may have taken effect.

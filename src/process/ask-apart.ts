@@ -1,13 +1,14 @@
 import { fork } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
+import { spell } from '../core/phrase.ts'
 import type { Result } from '../core/result.ts'
 
 export type Bounds = { readonly timeoutMs: number; readonly heapMib: number; readonly signal: AbortSignal }
 
 /**
  * Sends one request to a subprocess that calls `answerApart`, so that the work does not block probing and its memory is
- * freed afterwards. A failure's message has no subject, as in "took longer than 60 s".
+ * freed afterwards. A failure's message has no subject, as in "took longer than 1 min".
  */
 export function askApart<Answer>(program: URL, question: object, bounds: Bounds): Promise<Result<{ answer: Answer }>> {
   const { promise, resolve } = Promise.withResolvers<Result<{ answer: Answer }>>()
@@ -19,7 +20,7 @@ export function askApart<Answer>(program: URL, question: object, bounds: Bounds)
     signal: bounds.signal,
     killSignal: 'SIGKILL',
   })
-  const late = setTimeout(() => fail(`took longer than ${bounds.timeoutMs / 1000} s`), bounds.timeoutMs)
+  const late = setTimeout(() => fail(`took longer than ${spell(bounds.timeoutMs)}`), bounds.timeoutMs)
   child.on('message', (answer) => resolve({ ok: true, answer: answer as Answer }))
   child.on('error', ({ message }) => fail(`could not be run (${message})`))
   child.on('close', () => fail(`failed, or took more than ${bounds.heapMib} MiB of memory`))

@@ -180,7 +180,7 @@ function isNowhere({ command, env }: ChildRequest): boolean {
 
 function notStartedSentence(command: string, code: string): string {
   if (code === 'ENOENT') return `${command} is not installed or not in the PATH`
-  if (code === 'EACCES' || code === 'EPERM') return `${command} may not be run by this user`
+  if (code === 'EACCES' || code === 'EPERM') return `${command} cannot be executed by this user`
   if (code === 'ABORTED') return `${command} was not started: the call had been aborted`
   return `${command} could not be started (${code})`
 }

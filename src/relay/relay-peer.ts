@@ -59,15 +59,16 @@ async function ask(settings: RelaySettings, keys: readonly string[], signal: Abo
 
 function readAnswer({ status, text }: HttpAnswer, keys: readonly string[]): RelayAnswer {
   if (status === 401 || status === 403) {
-    return failure('credentials-refused', 'it refuses the token: both relays need the same one')
+    return failure('credentials-refused', 'the token was rejected: both relays need the same one')
   }
-  if (status === 404) return failure('not-found', 'it has no relay configured, or is another program')
-  if (status >= 500) return failure('server-error', `it answered ${status}`)
-  if (status !== 200) return failure('rejected', `it answered ${status}`)
+  if (status === 404)
+    return failure('not-found', 'the server has no relay endpoint: check the address and its relay configuration')
+  if (status >= 500) return failure('server-error', `the server returned HTTP ${status}`)
+  if (status !== 200) return failure('rejected', `the server returned HTTP ${status}`)
   const body = parseJson(text)
-  if (body === undefined) return failure('malformed-answer', 'its answer is not JSON')
+  if (body === undefined) return failure('malformed-answer', 'the response is not JSON')
   const parsed = relayAnswer.safeParse(body)
-  if (!parsed.success) return failure('malformed-answer', 'its answer is not that of a relay')
+  if (!parsed.success) return failure('malformed-answer', 'the response is not from a relay')
   const { states } = parsed.data
   // The response is untrusted, so only the requested keys are taken from it. A missing key is unknown to the other
   // relay.

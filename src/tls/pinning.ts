@@ -20,8 +20,8 @@ export const pinning = () =>
       { error: 'tls is { verify: false }, { ca: PATH } or { fingerprint: SHA-256 of the certificate }' },
     )
     .describe(
-      'How the certificate is checked: `{ verify: false }` not at all, `{ ca: PATH }` signed by this authority (PEM) ' +
-        'for this address, `{ fingerprint: AB:CD:... }` exactly this certificate (SHA-256).',
+      'How the certificate is checked: `{ verify: false }` skips the check, `{ ca: PATH }` requires a certificate from this authority (PEM) ' +
+        'for this address, and `{ fingerprint: AB:CD:... }` requires exactly this certificate (SHA-256).',
     )
 
 export type Pinning = z.output<ReturnType<typeof pinning>>
@@ -60,7 +60,7 @@ export function loadPin(settings: Pinning): PinOutcome {
       context: anyone,
       refusal: (socket) => {
         const got = socket.getPeerX509Certificate()?.fingerprint256
-        if (got === undefined) return 'it showed no certificate, but one is pinned'
+        if (got === undefined) return 'it presented no certificate, but one is pinned'
         return bare(got) === wanted ? undefined : `its certificate is not the pinned one (it is ${got})`
       },
     },

@@ -12,8 +12,8 @@ export const criticalIsDelivered: Check = (model) => {
     return [
       finding('error', 'critical-nowhere', receiverEntry(first, model.root), {
         sentence: `A critical alert goes to ${first.receiver}, which notifies nobody.`,
-        why: 'Nobody hears of the alerts that matter most.',
-        remedy: 'Give the default receiver an integration, or severity="critical" a route to one that has.',
+        why: 'The most important alerts are never delivered.',
+        remedy: 'Add an integration to the default receiver, or route severity="critical" to a receiver that has one.',
       }),
     ]
   }
@@ -28,8 +28,8 @@ export const criticalIsDelivered: Check = (model) => {
       way.entry.get(key),
       {
         sentence: `A critical alert is not sent to ${way.receiver} at all hours (${names}).`,
-        why: always ? 'At these hours fewer people are notified.' : 'At these hours nobody is notified.',
-        remedy: 'Keep quiet hours to the routes of what can wait; a dead host cannot.',
+        why: always ? 'While it is muted, fewer people are notified.' : 'While it is muted, nobody is notified.',
+        remedy: 'Use quiet hours only on routes for alerts that can wait.',
       },
       'key',
     )
@@ -42,7 +42,7 @@ export const inhibitsEverywhere: Check = ({ inhibitions }) =>
     .filter(({ equal }) => equal.length === 0)
     .map(({ entry, target, source }) => {
       const critical = target.length === 0 || allMatch(target, CRITICAL)
-      const any = source.length === 0 ? 'Any alert at all' : 'One alert anywhere'
+      const any = source.length === 0 ? 'Any alert' : 'One alert anywhere'
       return finding(critical ? 'error' : 'warning', 'inhibits-everywhere', entry, {
         sentence: 'This rule has no `equal` labels.',
         why: `${any} that matches its source mutes everything that matches its target${critical ? ', critical alerts too' : ''}, on every host.`,

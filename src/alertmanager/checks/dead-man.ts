@@ -18,9 +18,8 @@ export const deadMansSwitch: Check = (model) => {
     return [
       finding('error', 'watchdog-nowhere', receiverEntry(first, root), {
         sentence: `${options.deadMan} goes to ${first.receiver}, which notifies nobody.`,
-        why: 'It always fires, so that somebody misses it when this Alertmanager, its Prometheus or their network is dead. With this route, nobody would.',
-        remedy:
-          "Give it a route of its own to the relay and to a dead man's switch outside, repeated about every minute.",
+        why: 'This alert always fires, so that its absence reveals a failure of Alertmanager, Prometheus or their network. With this route, the failure would go unnoticed.',
+        remedy: "Give it its own route to the relay and to an external dead man's switch, repeated about every minute.",
       }),
     ]
   }
@@ -31,8 +30,8 @@ export const deadMansSwitch: Check = (model) => {
 function shared({ options, root }: Model, way: Route): Finding {
   return finding('warning', 'watchdog-shared', receiverEntry(way, root), {
     sentence: `${options.deadMan} goes to ${way.receiver} with everything else, about every ${formatDuration(periodMs(way))}.`,
-    why: 'People get a message that means nothing until they no longer look, and nobody notices when it does not come.',
-    remedy: 'Give it a route of its own, before the others, to a receiver that expects it and pages when it stops.',
+    why: 'People learn to ignore the repeated message, and will not notice when it stops.',
+    remedy: 'Give it its own route, before the others, to a receiver that expects it and pages when it stops.',
   })
 }
 
@@ -54,9 +53,9 @@ function ownRoute(model: Model, way: Route): Finding[] {
     findings.push(
       finding('warning', 'watchdog-unexpected', receiverEntry(way, root), {
         sentence: `${options.deadMan} goes to ${way.receiver}, which has no webhook.`,
-        why: 'A message to people is not missed when it does not come.',
+        why: 'People are unlikely to notice that a routine message has stopped arriving.',
         remedy:
-          "Send it by `webhook_configs` to what expects it: the relay, another watchdog, Healthchecks, Dead Man's Snitch.",
+          "Use `webhook_configs` to send it to a service that expects it: the relay, another watchdog, Healthchecks or Dead Man's Snitch.",
       }),
     )
   }
@@ -69,7 +68,7 @@ function ownRoute(model: Model, way: Route): Finding[] {
         {
           sentence: `${options.deadMan} is not sent at all hours.`,
           why: 'While it is muted, either somebody is paged although nothing is wrong, or nobody is watching for it.',
-          remedy: 'Take the time intervals off its route.',
+          remedy: 'Remove the time intervals from its route.',
         },
         'key',
       ),
@@ -91,8 +90,8 @@ export const deadManInhibited: Check = ({ inhibitions, options }) =>
         sentence: `This rule may mute ${options.deadMan}.`,
         why:
           equal.length === 0
-            ? 'Whenever its source fires anywhere, the sign of life stops, and somebody is paged for that.'
-            : `It does where the labels ${equal.join(', ')} are the same on both, and they are when neither has them.`,
+            ? 'Whenever its source fires anywhere, the heartbeat stops and causes a false alarm.'
+            : `The rule applies if both alerts have the same labels ${equal.join(', ')}, which includes the case that neither has them.`,
         remedy: `Add alertname!="${options.deadMan}" to the target matchers.`,
       }),
     )

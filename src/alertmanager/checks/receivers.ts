@@ -25,7 +25,7 @@ export const receiversOfRoutes: Check = ({ route, receivers }) => {
 function unquotedNull(inherited: string, entry: Parameters<typeof finding>[2]): Finding {
   return finding('warning', 'receiver-null', entry.get('receiver'), {
     sentence: 'The receiver null without quotes is not a receiver.',
-    why: `In YAML it is nothing, so the route has the receiver of ${inherited}.`,
+    why: `YAML reads it as an empty value, so the route inherits its receiver from ${inherited}.`,
     remedy: 'Write receiver: "null", and the same in `receivers`.',
   })
 }
@@ -55,22 +55,22 @@ function twice({ entry, name }: Receiver): Finding {
   return finding('error', 'receiver-twice', entry.get('name'), {
     sentence: `There are two receivers called ${name}.`,
     why: REFUSED,
-    remedy: 'Put their integrations into one of them.',
+    remedy: 'Merge their integrations into one receiver.',
   })
 }
 
 function unused({ entry, name }: Receiver): Finding {
   return finding('warning', 'receiver-unused', entry.get('name'), {
     sentence: `No route leads to the receiver ${name}.`,
-    why: 'Whatever it is for does not happen.',
-    remedy: 'Name it in a route, or remove it.',
+    why: 'It never sends a notification.',
+    remedy: 'Use it in a route, or remove it.',
   })
 }
 
 function empty({ entry, name }: Receiver, routes: number): Finding {
   return finding('note', 'receiver-empty', entry.get('name'), {
     sentence: `The receiver ${name} notifies nobody, and ${routes === 1 ? 'one route leads' : `${routes} routes lead`} to it.`,
-    why: 'What goes there is dropped without notice.',
-    remedy: 'That may be intended. Look through the routes that name it.',
+    why: 'Alerts that are routed there are silently dropped.',
+    remedy: 'If that is not intended, check the routes that use it.',
   })
 }

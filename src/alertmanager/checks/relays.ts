@@ -28,7 +28,7 @@ export const twoRelays: Check = (model) => {
       {
         sentence: `No receiver posts to ${shownAddress(hookAddress(relay))}.`,
         why: 'This relay gets no alerts from this Alertmanager.',
-        remedy: 'Add an entry for it to `webhook_configs`, beside that of the other relay.',
+        remedy: 'Add an entry for it to `webhook_configs`, next to the entry for the other relay.',
       },
       'key',
     ),
@@ -60,8 +60,8 @@ function single(hooks: readonly Webhook[]): Finding {
     sentence: `The receiver ${hook.receiver.name} posts to one relay only, ${shownAddress(url)}${twice}.`,
     why: looksBalanced(url)
       ? 'It looks like a load balancer: each alert reaches only one relay, and is lost if that relay fails.'
-      : 'While that relay is down nobody is notified; what fires and ends meanwhile is never reported.',
-    remedy: 'Run a second relay elsewhere, and post to each by an entry of its own. They agree on which one notifies.',
+      : 'While that relay is down, nobody is notified, and alerts that fire and resolve in the meantime are lost.',
+    remedy: 'Run a second relay elsewhere, and give each its own entry. The relays agree on which one notifies.',
   })
 }
 
@@ -73,8 +73,8 @@ function none({ root, options }: Model): Finding {
     root.get('receivers'),
     {
       sentence: 'No receiver posts to a relay of proxmox-watchdog.',
-      why: 'Alerts of Prometheus then have only what Alertmanager does by itself: no second channel, no escalation, no late delivery.',
-      remedy: 'Paste the receiver that is printed here, if that is wanted.',
+      why: 'Prometheus alerts then get no fallback channel, no escalation and no delayed delivery.',
+      remedy: 'To use a relay, paste the receiver that this command prints.',
     },
     'key',
   )

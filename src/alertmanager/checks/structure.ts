@@ -11,15 +11,24 @@ export const rootRoute: Check = ({ route }) => {
   const say = (entry: Entry, sentence: string, remedy: string) =>
     findings.push(finding('error', 'root-invalid', entry, { sentence, why: REFUSED, remedy }))
   if (route.receiver === '') {
-    say(route.entry, 'The root route has no receiver.', 'Name the receiver of everything that no other route takes.')
+    say(
+      route.entry,
+      'The root route has no receiver.',
+      'Set a default receiver for the alerts that no other route matches.',
+    )
   }
   if (route.matchers.length > 0) {
-    say(route.entry, 'The root route has matchers.', 'Move them to a route below it: the root takes everything.')
+    say(
+      route.entry,
+      'The root route has matchers.',
+      'Move them to a child route. The root route must match every alert.',
+    )
   }
-  if (route.goOn) say(route.entry.get('continue'), 'The root route continues.', 'Remove it: nothing follows.')
+  if (route.goOn)
+    say(route.entry.get('continue'), 'The root route sets `continue`.', 'Remove it. The root route has no siblings.')
   for (const key of ['mute_time_intervals', 'active_time_intervals']) {
     const entry = route.entry.get(key)
-    if (entry.items().length > 0) say(entry, 'The root route has time intervals.', 'Move them to a route below it.')
+    if (entry.items().length > 0) say(entry, 'The root route has time intervals.', 'Move them to a child route.')
   }
   return findings
 }
@@ -32,7 +41,7 @@ export const unreachedRoutes: Check = ({ route }) =>
     return unreached.map(({ entry }) =>
       finding('warning', 'route-unreached', entry, {
         sentence: 'No alert gets to this route.',
-        why: 'The route before it without a matcher takes everything.',
+        why: 'An earlier route has no matchers, so it matches every alert.',
         remedy: 'Move that one to the end, or give it a matcher or `continue: true`.',
       }),
     )
@@ -53,7 +62,7 @@ function intervalTwice(entry: Entry): Finding {
   return finding('error', 'time-interval-twice', entry, {
     sentence: `There are two time intervals called ${entry.text()}.`,
     why: REFUSED,
-    remedy: 'Put their times into one of them.',
+    remedy: 'Merge their times into one interval.',
   })
 }
 

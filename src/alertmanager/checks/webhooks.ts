@@ -60,7 +60,7 @@ export const truncation: Check = (model) =>
         limit,
         {
           sentence: `Each notification to ${hook.receiver.name} is cut off after ${limit.text()} ${limit.text() === '1' ? 'alert' : 'alerts'}.`,
-          why: 'When much breaks at once, the rest is never reported; only their number is.',
+          why: 'If many alerts fire at once, the remaining ones are only counted, not reported.',
           remedy: 'Remove max_alerts, or set it to 0.',
         },
         'key',
@@ -79,11 +79,11 @@ export const addresses: Check = ({ webhooks }) =>
     const follows = hook.httpConfig.get('follow_redirects').flag() !== false
     return [
       finding('warning', 'url-may-redirect', addressEntry(hook), {
-        sentence: `${shownAddress(url)} may answer with a redirect: ${suspicion}.`,
+        sentence: `${shownAddress(url)} may respond with a redirect: ${suspicion}.`,
         why: follows
           ? 'Alertmanager follows it, and most redirects (301, 302, 303) turn the POST into an empty GET that counts as delivered: the alert is lost without notice.'
           : 'Alertmanager does not follow it: every notification fails.',
-        remedy: 'Give the final address. `--probe` asks it.',
+        remedy: 'Use the final URL. Run with `--probe` to test it.',
       }),
     ]
   })
@@ -108,8 +108,8 @@ export const redirectsFollowed: Check = (model) =>
         'follows-redirects',
         flag === true ? follow : hook.entry,
         {
-          sentence: `A redirect is followed on the way to ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
-          why: 'By 301, 302 and 303 the POST becomes an empty GET, which counts as delivered: the alert is lost without notice.',
+          sentence: `Alertmanager follows redirects for ${hook.receiver.name}${flag === true ? '' : ', which is the default'}.`,
+          why: 'After a 301, 302 or 303, the POST becomes an empty GET, which counts as delivered: the alert is lost without notice.',
           remedy: 'Set follow_redirects: false in its `http_config`: a redirect is then an error, retried and counted.',
         },
         flag === true ? 'key' : 'value',

@@ -53,7 +53,7 @@ export function characterClass(source: string): Part {
     const isRange = source.startsWith('-', at) && source.length > at + 1 && source[at + 1] !== ']'
     const to = isRange ? oneOf(source.slice(at + 1)) : from
     if (isRange) at += 1 + to.length
-    if (to.codePoint < from.codePoint) throw new NoRegExp('a range within brackets ends before it begins')
+    if (to.codePoint < from.codePoint) throw new NoRegExp('a character range is reversed')
     text += `${escaped(from.codePoint)}-${escaped(to.codePoint)}`
   }
   return { text: `[${negated ? '^' : ''}${text}]`, length: at + 1 }
@@ -64,7 +64,7 @@ function posixClass(rest: string): Part | undefined {
   if (end < 0) return undefined
   const name = rest.slice(2, end)
   const characters = POSIX[name.replace(/^\^/, '')]
-  if (characters === undefined) throw new NoRegExp('a class such as [:alpha:] has a name that is not known')
+  if (characters === undefined) throw new NoRegExp('a class such as [:alpha:] has an unknown name')
   return { text: name.startsWith('^') ? `^${characters}` : characters, length: end + 2 }
 }
 
@@ -105,7 +105,7 @@ function unicodeClass(rest: string): Part {
   if (name === 'Any') return { text: negated ? '^\\u{0}-\\u{10ffff}' : '\\u{0}-\\u{10ffff}', length }
   const property = name.length <= 2 ? `gc=${name}` : `sc=${name}`
   if (!/^\w+$/.test(name) || !isProperty(property)) {
-    throw new NoRegExp('a class such as \\p{Greek} has a name that is not known')
+    throw new NoRegExp('a class such as \\p{Greek} has an unknown name')
   }
   return { text: `\\${negated ? 'P' : 'p'}{${property}}`, length }
 }

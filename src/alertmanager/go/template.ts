@@ -28,10 +28,10 @@ export function templateTrouble(text: string): string | undefined {
     if (/^\/\*/.test(action)) continue
     const words = action.replace(/"(?:[^"\\]|\\.)*"|`[^`]*`|'(?:[^'\\]|\\.)*'/g, '""').match(/(?<![\w.$])[A-Za-z_]\w*/g)
     const unknown = words?.find((word) => !KNOWN.has(word))
-    if (unknown !== undefined) return `the function ${unknown} is not known there`
+    if (unknown !== undefined) return `the function ${unknown} is not defined`
     if (/^(?:if|range|with|define|block)\b/.test(action)) open += 1
     if (/^end\b/.test(action)) open -= 1
-    if (open < 0) return 'an {{ end }} ends nothing'
+    if (open < 0) return 'an {{ end }} has no matching block'
   }
   return open > 0 ? 'an {{ end }} is missing' : undefined
 }

@@ -10,7 +10,7 @@ const no = (sentence: string): GoUrl => ({ ok: false, sentence })
 
 export function parseGoUrl(text: string): GoUrl {
   if ([...text].some((character) => character < ' ' || character === '\x7f'))
-    return no('it holds a character that cannot be seen')
+    return no('it contains a control character')
   const [beforeFragment = '', ...fragment] = text.split('#')
   if (beforeFragment.startsWith(':')) return no('it has no scheme such as http://')
   const scheme = /^([A-Za-z][A-Za-z0-9+.-]*):/.exec(beforeFragment)?.[1] ?? ''
@@ -32,20 +32,20 @@ function authorityTrouble(authority: string): string | undefined {
   const user = at < 0 ? '' : authority.slice(0, at)
   const host = authority.slice(at + 1)
   if (!/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(user))
-    return 'its user or password holds a character that must be encoded'
+    return 'its user or password contains a character that must be percent-encoded'
   const port = host.startsWith('[') ? host.slice(host.lastIndexOf(']') + 1) : (/:[^:]*$/.exec(host)?.[0] ?? '')
   if (host.startsWith('[') && !host.includes(']')) return 'the bracket of its IPv6 address is not closed'
   if (!/^(?::[0-9]*)?$/.test(port)) return 'its port is not a number'
   // In a host, a percent sign may only encode a non-ASCII byte or start the zone of an IPv6 address.
   const plain = host.replace(/%(?:25|[89A-Fa-f][0-9A-Fa-f])/g, '')
   if (/[^A-Za-z0-9\-_.~!$&'()*+,;=:[\]<>"\u0080-\u{10ffff}]/u.test(plain)) {
-    return 'its host holds a character that no name can have'
+    return 'its host name contains an invalid character'
   }
   return percentTrouble(user)
 }
 
 function percentTrouble(text: string): string | undefined {
-  return /%(?![0-9A-Fa-f]{2})/.test(text) ? 'a percent sign in it begins no encoded character' : undefined
+  return /%(?![0-9A-Fa-f]{2})/.test(text) ? 'it contains an invalid percent-encoding' : undefined
 }
 
 /** Returns why Alertmanager (`config.parseURL`) would reject the URL, or undefined if it is valid. */

@@ -10,9 +10,9 @@ type Kind = 'weekdays' | 'daysOfMonth' | 'months' | 'years'
 type CalendarTrouble = { readonly words: string; readonly remedy: string }
 
 const REMEDIES: Readonly<Record<Kind, string>> = {
-  weekdays: "Write it as monday or 'monday:friday'; a range may not go over the end of the week, which is saturday.",
+  weekdays: "Write it as monday or 'monday:friday'; a range may not cross the end of the week, which is saturday.",
   daysOfMonth: "Write it as 1, '1:15' or '-3:-1' for the last three days.",
-  months: "Write it as december, 12 or 'june:august'; a range may not go over the end of the year.",
+  months: "Write it as december, 12 or 'june:august'; a range may not cross the end of the year.",
   years: "Write it as 2026 or '2026:2028'.",
 }
 

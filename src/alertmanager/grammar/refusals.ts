@@ -27,8 +27,8 @@ export function needsNewer(needs: readonly Need[]): Finding[] {
       entry,
       {
         sentence: `${nameOf(entry)} needs Alertmanager ${version} or newer.`,
-        why: 'An older one refuses the whole file, or reads this in another way.',
-        remedy: 'See which one runs: `alertmanager --version`.',
+        why: 'Older versions reject the whole file or interpret this setting differently.',
+        remedy: 'Check your version with `alertmanager --version`.',
       },
       'key',
     ),
@@ -44,7 +44,7 @@ function read(entry: Entry, type: string, notes: Notes): void {
   if (Object.hasOwn(STRUCTURES, type)) return readStructure(entry, type, notes)
   const text = entry.text()
   if (text === undefined) {
-    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is not a single value.`, 'Write one value after it.')
+    return notes.refuse(entry, 'malformed', `${nameOf(entry)} is not a single value.`, 'Give it a single value.')
   }
   const trouble = VALUES[type]?.(text, entry)
   if (trouble === undefined) return
@@ -59,7 +59,7 @@ function readList(list: Entry, type: string, notes: Notes): void {
   }
   for (const item of list.items()) {
     const isEmpty = item.value === null && Object.hasOwn(STRUCTURES, type)
-    if (isEmpty) notes.refuse(item, 'malformed', `An entry of ${nameOf(list)} is empty.`, 'Fill it, or remove it.')
+    if (isEmpty) notes.refuse(item, 'malformed', `An entry of ${nameOf(list)} is empty.`, 'Complete it or remove it.')
     else read(item, type, notes)
   }
 }
@@ -85,7 +85,7 @@ function readStructure(entry: Entry, name: string, notes: Notes): void {
   for (const [key, value] of entry.fields()) {
     const found = known.get(key)
     if (found === undefined) {
-      const remedy = 'Remove it, or look at its spelling and how far it is indented.'
+      const remedy = 'Check its spelling and indentation, or remove it.'
       notes.refuse(value, 'key-unknown', `The key \`${key}\` is not known here.`, remedy, 'key')
       continue
     }
@@ -132,6 +132,6 @@ function demand(entry: Entry, keys: readonly string[], notes: Notes): void {
 function exclude(entry: Entry, keys: readonly string[], notes: Notes): void {
   const [first, second] = keys.filter((key) => has(entry, key))
   if (first === undefined || second === undefined) return
-  const sentence = `\`${first}\` and \`${second}\` exclude each other.`
+  const sentence = `\`${first}\` and \`${second}\` are mutually exclusive.`
   notes.refuse(entry.get(second), 'keys-conflict', sentence, 'Keep one of them.', 'key')
 }

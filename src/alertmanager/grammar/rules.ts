@@ -18,7 +18,7 @@ const RESERVED_HEADERS =
 export const RULES: Readonly<Record<string, Rule>> = {
   file(entry, notes) {
     if (entry.get('route').value !== undefined && entry.get('route').value !== null) return
-    const remedy = 'Begin with `route:` and, below it, the receiver of everything that no other route takes.'
+    const remedy = 'Add `route:` with a default receiver for the alerts that no other route matches.'
     notes.refuse(entry.get('route'), 'malformed', 'There is no `route`.', remedy)
   },
   route(entry, notes) {
@@ -52,7 +52,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     if (start === undefined || end === undefined || start < end) return
     const [from, to] = [entry.get('start_time').text(), entry.get('end_time').text()]
     const remedy =
-      start === end ? 'Let it end later.' : `Write two: one from ${from} to 24:00, and one from 00:00 to ${to}.`
+      start === end ? 'Set a later end time.' : `Write two: one from ${from} to 24:00, and one from 00:00 to ${to}.`
     const sentence = start === end ? 'The time range is empty.' : 'A time range cannot cross midnight.'
     notes.refuse(entry, 'time-interval-invalid', sentence, remedy)
   },
@@ -70,13 +70,18 @@ export const RULES: Readonly<Record<string, Rule>> = {
       ? templateTrouble(type) === undefined
       : /^(?:teams?|user|escalation|schedule)$/i.test(type)
     if (isRight) return
-    notes.refuse(entry, 'malformed', '`type` of a responder is not known.', 'Write team, user, escalation or schedule.')
+    notes.refuse(
+      entry,
+      'malformed',
+      'The `type` of a responder is not valid.',
+      'Write team, user, escalation or schedule.',
+    )
   },
   wechat: (entry, notes) => oneOf(entry, 'message_type', ['text', 'markdown'], notes),
   telegram(entry, notes) {
     oneOf(entry, 'parse_mode', ['Markdown', 'MarkdownV2', 'HTML'], notes)
     if (!/^[-+]?0+$/.test(entry.get('chat_id').text() ?? '')) return
-    notes.refuse(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Write the number of the chat.')
+    notes.refuse(entry.get('chat_id'), 'malformed', '`chat_id` is 0.', 'Set it to the ID of the chat.')
   },
   jira: (entry, notes) => oneOf(entry, 'api_type', ['auto', 'cloud', 'datacenter'], notes),
   victorops(entry, notes) {
@@ -94,7 +99,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   },
   sigv4(entry, notes) {
     if (has(entry, 'access_key') === has(entry, 'secret_key')) return
-    notes.refuse(entry, 'key-missing', '`access_key` and `secret_key` belong together.', 'Give both or none.')
+    notes.refuse(entry, 'key-missing', '`access_key` and `secret_key` must be set together.', 'Give both or none.')
   },
   webex(entry, notes) {
     const http = entry.get('http_config')
@@ -133,7 +138,7 @@ function proxies(entry: Entry, notes: Notes): void {
   const fromEnvironment = entry.get('proxy_from_environment')
   const others = ['proxy_url', 'no_proxy'].filter((key) => has(entry, key))
   if (fromEnvironment.flag() === true && others.length > 0) {
-    const sentence = `\`proxy_from_environment\` and \`${others[0]}\` exclude each other.`
+    const sentence = `\`proxy_from_environment\` and \`${others[0]}\` are mutually exclusive.`
     return notes.refuse(fromEnvironment, 'keys-conflict', sentence, 'Keep one of them.', 'key')
   }
   const lonely = ['no_proxy', 'proxy_connect_header'].find((key) => has(entry, key))
@@ -141,8 +146,8 @@ function proxies(entry: Entry, notes: Notes): void {
   notes.refuse(
     entry.get(lonely),
     'key-missing',
-    `\`${lonely}\` is there without \`proxy_url\`.`,
-    'Name the proxy.',
+    `\`${lonely}\` is set without \`proxy_url\`.`,
+    'Set `proxy_url`.',
     'key',
   )
 }
@@ -150,11 +155,11 @@ function proxies(entry: Entry, notes: Notes): void {
 function labelNames(map: Entry, notes: Notes): void {
   for (const [name, value] of map.fields()) {
     if (LABEL.test(name)) continue
-    const remedy = 'It has letters, digits and underscores; `matchers` take others since 0.27.'
+    const remedy = 'Use only letters, digits and underscores. Since 0.27, `matchers` also accepts other characters.'
     notes.refuse(
       value,
       'matcher-invalid',
-      `${name === '' ? 'An empty text' : name} is not a label name.`,
+      `${name === '' ? 'An empty string' : name} is not a label name.`,
       remedy,
       'key',
     )

@@ -52,7 +52,7 @@ export const VALUES: Readonly<Record<string, ValueType>> = {
   whole: (text, entry) =>
     isNumber(text, entry) && !text.startsWith('-')
       ? undefined
-      : no('is not a number from 0 up', 'Write digits, without quotes.'),
+      : no('is not a non-negative number', 'Write digits, without quotes.'),
   duration: (text) =>
     parseDuration(text) === undefined ? no('is not a duration', WITH_UNIT, 'duration-invalid') : undefined,
   goDuration: (text, entry) =>
@@ -82,13 +82,17 @@ export const VALUES: Readonly<Record<string, ValueType>> = {
   hostPort: (text) =>
     text === '' || /^(?:\[[^[\]]*\]|[^:[\]]*):[^:[\]]+$/.test(text)
       ? undefined
-      : no('is not a host with a port', 'Write it as mail.example.org:587.'),
+      : no('is not in the form host:port', 'Write it as mail.example.org:587.'),
   tlsVersion: (text) => (/^TLS1[0-3]$/.test(text) ? undefined : no('is not a TLS version', 'Write TLS12 or TLS13.')),
   label: (text) => labelTrouble(text),
   location: (text) =>
     isLocation(text)
       ? undefined
-      : no('is not a time zone', 'Write it as Europe/Berlin, with these capitals, or UTC.', 'time-interval-invalid'),
+      : no(
+          'is not a time zone',
+          'Write it as Europe/Berlin, with exact capitalization, or as UTC.',
+          'time-interval-invalid',
+        ),
   weekdays: (text) => inCalendar(text, 'weekdays'),
   daysOfMonth: (text) => inCalendar(text, 'daysOfMonth'),
   months: (text) => inCalendar(text, 'months'),
@@ -104,5 +108,9 @@ function inCalendar(text: string, kind: Parameters<typeof rangeTrouble>[1]): Tro
 export function labelTrouble(name: string): Trouble | undefined {
   if (/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name)) return undefined
   if (name === '') return no('is an empty name', 'Name a label, such as host.')
-  return { words: `names a label (${name}) that is not of letters, digits and underscores`, remedy: '', since: '0.27' }
+  return {
+    words: `names a label (${name}) with characters other than letters, digits and underscores`,
+    remedy: '',
+    since: '0.27',
+  }
 }

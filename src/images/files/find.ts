@@ -179,7 +179,7 @@ function chartDoubt(path: string, read: (path: string) => string): string | unde
   const names = existsSync(templates) ? readdirSync(templates, { recursive: true, encoding: 'utf8' }) : []
   const images = names.flatMap((name) => [...read(join(templates, name)).matchAll(/\bimage:(.*)/g)])
   const isPlain = images.every(([, image = '']) => PLAIN_TEMPLATE.test(image.replace(/[\s"']|\| *quote/g, '')))
-  return isPlain ? undefined : 'the templates of the chart put the reference together in their own way'
+  return isPlain ? undefined : 'the templates of the chart may modify the reference'
 }
 
 /** Reads a file that is only scanned for words. An unreadable one, such as a private .env, does not fail the check. */

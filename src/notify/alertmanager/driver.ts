@@ -19,8 +19,8 @@ const inTheOpen = {
     .max(MAX_SERVERS)
     .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
     .describe(
-      'Each Alertmanager by its own address, such as http://10.0.0.5:9093, with its path where it lives below one. All get ' +
-        'every alert, since Alertmanagers do not pass alerts on; one that is away gets them when it is back. No load balancer.',
+      'The URL of each Alertmanager, such as http://10.0.0.5:9093, including any base path. Each one receives ' +
+        'every alert, because Alertmanagers do not share alerts. One that is down catches up later. Do not use a load balancer.',
     ),
   user: z
     .string()
@@ -28,14 +28,14 @@ const inTheOpen = {
     .max(200)
     .regex(/^[^:]*$/, 'a user without a colon is expected')
     .optional()
-    .describe('For basic authentication.'),
+    .describe('The user name for basic authentication.'),
   tls: pinning().optional(),
-  timeout: duration(100, 60_000).default(10_000).describe('Longest wait for the answer of each.'),
+  timeout: duration(100, 60_000).default(10_000).describe('The timeout for each server.'),
   firingFor: duration(2 * MINUTE_MS, 168 * HOUR_MS)
     .default(5 * MINUTE_MS)
     .describe(
-      'What fires is pushed again every minute. This long after the last push Alertmanager resolves it, as when the ' +
-        'watchdog was shut down, or the channel removed. Make it longer than the watchdog’s machine takes to start again.',
+      'Firing alerts are pushed every minute. Alertmanager resolves them this long after the last push, for example if the ' +
+        'watchdog was shut down or the channel was removed. Make it longer than the watchdog’s machine takes to reboot.',
     ),
 }
 
@@ -53,11 +53,15 @@ export const schema = z
       context.addIssue({
         code: 'custom',
         path: ['password'],
-        message: 'user and password are given together, or neither',
+        message: 'user and password must be set together',
       })
     }
     if (user !== undefined && token !== undefined) {
-      context.addIssue({ code: 'custom', path: ['token'], message: 'either a token or user and password' })
+      context.addIssue({
+        code: 'custom',
+        path: ['token'],
+        message: 'set either a token or a user and password, not both',
+      })
     }
   })
 
@@ -85,7 +89,7 @@ export function fromUrl(url: URL): FromUrl<AlertmanagerSettings> {
   const user = decoded(url.username)
   const password = decoded(url.password)
   if (user === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
-  if ((user === '') !== (password === '')) return wrong('user and password are given together, or neither')
+  if ((user === '') !== (password === '')) return wrong('user and password must be set together')
   const scheme = url.protocol === 'alertmanagers:' ? 'https' : 'http'
   const parsed = openSchema.safeParse({
     servers: [`${scheme}://${url.host}${url.pathname}`],

@@ -91,13 +91,13 @@ export class AlertmanagerNotifier implements Notifier {
     const refusals = outcomes.flatMap((outcome, at) =>
       outcome === undefined || outcome.ok ? [] : [{ ...outcome, sentence: `${of(at)}${outcome.sentence}` }],
     )
-    const late = outcomes.flatMap((outcome, at) => (outcome === undefined ? [`${of(at)}it has not answered yet`] : []))
+    const late = outcomes.flatMap((outcome, at) => (outcome === undefined ? [`${of(at)}no response yet`] : []))
     const [first, ...others] = [...refusals].sort((a, b) => WORST_LAST.indexOf(a.advice) - WORST_LAST.indexOf(b.advice))
     const sentence = [...[first, ...others].flatMap((refusal) => refusal?.sentence ?? []), ...late].join('; ')
     const without = refusals.length + late.length
     if (without === 0) return { ok: true, ref }
     if (first === undefined || without < outcomes.length) {
-      return { ok: true, ref, note: `${without} of ${outcomes.length} Alertmanagers did not take it: ${sentence}` }
+      return { ok: true, ref, note: `${without} of ${outcomes.length} Alertmanagers did not accept it: ${sentence}` }
     }
     return { ...first, sentence, mayHaveArrived: refusals.some(({ mayHaveArrived }) => mayHaveArrived) }
   }
@@ -187,7 +187,7 @@ class AlertmanagerServer implements StateServer {
   async send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome> {
     if (this.#waiting > MAX_WAITING) {
       this.#missed += 1
-      return refused('timeout', 'later', 'it has not answered the calls before this one yet')
+      return refused('timeout', 'later', 'the server has not responded to earlier requests yet')
     }
     this.#waiting += 1
     const sent = this.#last

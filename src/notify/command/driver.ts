@@ -12,11 +12,11 @@ export const schema = z.strictObject({
     .min(1, 'the program and its arguments are expected, such as [/usr/local/bin/page, --loud]')
     .refine((words) => PROGRAM.test(words[0] ?? ''), 'the program is expected as a full path or as a name in the PATH')
     .describe(
-      'Your own program, as a list of program and arguments (no shell), for instance one that speaks to a modem. It gets the ' +
+      'Your own program, as a list of program and arguments (no shell), for example one that controls a modem. It gets the ' +
         'message as JSON on its standard input, and in the environment WATCHDOG_ALERT_TITLE, WATCHDOG_ALERT_STATUS ' +
         '(firing, resolved or notice), WATCHDOG_ALERT_SEVERITY, WATCHDOG_ALERT_KIND (alerts, digest, drill or test), ' +
-        'WATCHDOG_ALERT_KEY (the same for every try of a message) and WATCHDOG_ALERT_TEXT. Exit code 0 is delivered; 69 ' +
-        'and 75 are worth another try; 64 and 65 mean that this message will never pass; any other is tried again.',
+        'WATCHDOG_ALERT_KEY (the same for every attempt) and WATCHDOG_ALERT_TEXT. Exit code 0 means delivered. Codes 69 ' +
+        'and 75 are temporary failures, 64 and 65 reject the message permanently, and any other code is retried.',
     ),
   env: z
     .record(
@@ -28,9 +28,9 @@ export const schema = z.strictObject({
     )
     .prefault({})
     .describe(
-      'Variables for the program, for instance its password as a secret. From the watchdog it inherits PATH, HOME and TZ.',
+      'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
     ),
-  timeout: duration(100, 600_000).prefault('30s').describe('How long the program may take before it is ended.'),
+  timeout: duration(100, 600_000).prefault('30s').describe('How long the program may take before it is killed.'),
 })
 
 export type CommandSettings = SettingsOf<typeof schema>

@@ -114,7 +114,7 @@ describe('a failing program', () => {
       ok: false,
       code,
       advice,
-      sentence: `the program ended with exit code ${exitCode}: no modem`,
+      sentence: `the program exited with code ${exitCode}: no modem`,
       mayHaveArrived: false,
     })
   })
@@ -150,7 +150,7 @@ describe('a failing program', () => {
     chmodSync(script, 0o644)
     const forbidden = refusalOf(await siren.send(rich, never))
     expect(forbidden).toMatchObject({ code: 'agent-failed', advice: 'later', mayHaveArrived: false })
-    expect(forbidden.sentence).toContain('may not be run')
+    expect(forbidden.sentence).toContain('cannot be executed')
     rmSync(script)
     expect(refusalOf(await siren.send(rich, never)).sentence).toContain('not installed')
   })
@@ -161,7 +161,7 @@ describe('secrets', () => {
     const env = { PIN: new Disclosed('hunter2'), MODEM: '/dev/ttyUSB0' }
     const siren = await channel('printf "%s" "$PIN $MODEM" > $dir/got; echo "wrong pin $PIN" >&2; exit 77', { env })
     const outcome = refusalOf(await siren.send(rich, never))
-    expect(outcome.sentence).toBe('the program ended with exit code 77: wrong pin ***')
+    expect(outcome.sentence).toBe('the program exited with code 77: wrong pin ***')
     expect(written('got')).toBe('hunter2 /dev/ttyUSB0')
   })
 

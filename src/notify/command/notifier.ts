@@ -1,3 +1,4 @@
+import { spell } from '../../core/phrase.ts'
 import type { Message, Notifier, NotifyFailure, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { secretWords } from '../../process/configured-words.ts'
 import { lastWords } from '../../process/last-words.ts'
@@ -40,7 +41,7 @@ export class CommandNotifier implements Notifier {
       for (const [name, value] of Object.entries(this.#settings.env)) {
         env[name] = typeof value === 'string' ? value : value.reveal()
         if (env[name].includes('\0')) {
-          return refused('secret-missing', 'later', `it was not run: the variable ${name} holds a NUL byte`)
+          return refused('secret-missing', 'later', `the program was not run: the variable ${name} contains a NUL byte`)
         }
         if (typeof value !== 'string') secrets.push(env[name])
       }
@@ -72,10 +73,9 @@ function judge(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
   if (end.kind === 'not-started') {
     return refused(outcome.aborted ? 'aborted' : 'agent-failed', 'later', end.sentence)
   }
-  if (outcome.aborted) return failed('aborted', 'later', 'the program was ended before it had finished', true)
+  if (outcome.aborted) return failed('aborted', 'later', 'the program was stopped before it finished', true)
   if (outcome.timedOut) {
-    const seconds = Math.round(outcome.durationMs / 1000)
-    return failed('timeout', 'later', `the program was ended after ${seconds} s`, true)
+    return failed('timeout', 'later', `the program timed out after ${spell(outcome.durationMs)}`, true)
   }
   if (end.kind !== 'exited') {
     const by = end.kind === 'signalled' ? ` by ${end.signal}` : ''
@@ -83,7 +83,7 @@ function judge(outcome: ChildOutcome, secrets: readonly string[]): SendOutcome {
   }
   if (end.exitCode === 0) return { ok: true }
   const [code, advice] = BY_EXIT_CODE[end.exitCode] ?? ['agent-failed', 'later']
-  return failed(code, advice, `the program ended with exit code ${end.exitCode}`, false)
+  return failed(code, advice, `the program exited with code ${end.exitCode}`, false)
 }
 
 /** Linux limits an environment variable to 128 KiB. The full text is available on standard input. */

@@ -6,7 +6,7 @@ import type { SettingsOf } from '../../ports/settings.ts'
 import { optionsOf } from '../short-url.ts'
 
 /** The ID must be quoted, because YAML would round a long number to a different thread ID. */
-const ID_EXPECTED = 'an id of Discord is expected, digits in quotes such as "1234567890123456789"'
+const ID_EXPECTED = 'a Discord ID is expected, as quoted digits such as "1234567890123456789"'
 const MENTION_EXPECTED = 'everyone, here, role:ID or user:ID is expected'
 
 /**
@@ -14,33 +14,33 @@ const MENTION_EXPECTED = 'everyone, here, role:ID or user:ID is expected'
  */
 export const schema = z.strictObject({
   webhook: secret('token').describe(
-    'URL of the webhook, as Discord shows it under Integrations, Webhooks. A secret as a whole: whoever has it can post.',
+    'URL of the webhook, as Discord shows it under Integrations, Webhooks. Keep the whole URL secret: anyone who has it can post.',
   ),
   thread: z
     .string({ error: ID_EXPECTED })
     .regex(/^\d{15,20}$/, ID_EXPECTED)
     .optional()
-    .describe("Id of the thread of the webhook's channel to post in; required where that channel is a forum."),
+    .describe("The ID of the thread to post in. It is required if the webhook's channel is a forum."),
   mention: z
     .array(z.string({ error: MENTION_EXPECTED }).regex(/^(?:everyone|here|(?:role|user):\d{15,20})$/, MENTION_EXPECTED))
     .max(10)
     .default([])
     .describe(
-      'Who is pinged when something fires: `role:ID`, `user:ID`, `everyone`, `here`. Nobody by default, whatever an alert holds.',
+      'Who is pinged when something fires: `role:ID`, `user:ID`, `everyone`, `here`. By default no one is mentioned, even if an alert contains a mention.',
     ),
   username: z
     .string()
     .trim()
     .min(1)
     .max(80)
-    .refine((name) => !/clyde|discord/i.test(name), 'Discord takes no name with clyde or discord in it')
+    .refine((name) => !/clyde|discord/i.test(name), 'Discord does not allow names that contain clyde or discord')
     .optional()
     .describe("Name to post under instead of the webhook's own."),
   avatar: z
-    .url({ protocol: /^https?$/, error: 'the address of a picture is expected' })
+    .url({ protocol: /^https?$/, error: 'an image URL is expected' })
     .optional()
-    .describe("Address of a picture to show instead of the webhook's own."),
-  timeout: duration(100).default(10_000).describe('How long one call may take.'),
+    .describe("URL of an avatar to show instead of the webhook's own."),
+  timeout: duration(100).default(10_000).describe('The timeout for one request.'),
 })
 
 export type DiscordSettings = SettingsOf<typeof schema>

@@ -165,7 +165,9 @@ describe('service failures', () => {
     const { send } = await bench({}, { thread: THREAD })
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code: 'not-found', advice: 'never' })
-    expect(refusal.sentence).toBe('it answered 400: Unknown Channel (10003): its channel has no such thread')
+    expect(refusal.sentence).toBe(
+      'the server returned HTTP 400: Unknown Channel (10003): its channel has no such thread',
+    )
   })
 })
 
@@ -175,7 +177,7 @@ describe('a rejected rich form', () => {
     manners.reply = () => ({ status: 400, body: '{"message":"Invalid Form Body","code":50035,"errors":{"embeds":1}}' })
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code: 'rejected', advice: 'plain' })
-    expect(refusal.sentence).toBe('it answered 400: Invalid Form Body (50035) {"embeds":1}')
+    expect(refusal.sentence).toBe('the server returned HTTP 400: Invalid Form Body (50035) {"embeds":1}')
     expect(refusalIn(await send({ plain: true }))).toMatchObject({ code: 'rejected', advice: 'never' })
   })
 

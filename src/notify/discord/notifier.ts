@@ -184,7 +184,7 @@ function postedOf(answer: HttpAnswer | HttpFailure, token: string): Posted {
   const said = bodyOf(answer)
   if (answer.status !== 200) return refusalOf(answer, said, token)
   if (typeof said?.id !== 'string' || !/^\d+$/.test(said.id)) {
-    const sentence = 'it answered 200, but not with the message: something other than Discord answers there'
+    const sentence = 'the response (HTTP 200) is not from Discord: check the webhook URL'
     return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
   return { ok: true, id: said.id, restMs: restMs(answer) }
@@ -213,7 +213,7 @@ function restMs(answer: HttpAnswer): number {
 function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): Refusal {
   const code = typeof said?.code === 'number' ? said.code : undefined
   const words = fewWords(wordsOf(said, answer.text), [token])
-  const sentence = `it answered ${answer.status}: ${words}`
+  const sentence = `the server returned HTTP ${answer.status}: ${words}`
   if (code === CODE.message) return refused('not-found', 'anew', sentence)
   // Discord strictly limits edits of messages that are older than an hour or that other servers follow.
   if (code === CODE.edits || code === CODE.announced) return refused('rate-limited', 'anew', sentence)

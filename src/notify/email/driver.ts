@@ -38,7 +38,7 @@ const inTheOpen = {
     .enum(SECURITIES)
     .default('starttls')
     .describe(
-      'How the connection is kept private: `starttls` (the server must offer it), `tls` from the first byte, or `none`. ' +
+      'How the connection is encrypted: `starttls` (the server must offer it), `tls` (implicit TLS) or `none`. ' +
         'On port 465 `starttls` means `tls`, too. ' +
         'A password is never sent over `none`.',
     ),
@@ -47,33 +47,31 @@ const inTheOpen = {
     .min(1)
     .max(320)
     .optional()
-    .describe('The user to log in as. Leave out where the server asks for none.'),
-  from: address().describe('The address that messages come from. Its domain also names them, so that they thread.'),
+    .describe('The user to log in as. Omit it if the server requires no login.'),
+  from: address().describe(
+    'The sender address. Its domain is also used in the Message-IDs that group mails into threads.',
+  ),
   to: z
     .array(address())
     .min(1, 'at least one address is expected')
     .max(MAX_RECIPIENTS)
     .refine((all) => new Set(all).size === all.length, 'an address is listed twice')
     .describe(
-      'Who gets them. A message counts as delivered once the server took it for one of them. A recipient refused temporarily gets ' +
-        'it later, alone; one refused permanently is named in the timeline of the alert. Give whoever must be reached for ' +
-        'sure a channel of their own.',
+      'The recipients. A message counts as delivered once the server accepts it for one of them. A temporarily rejected recipient gets ' +
+        'it later. A permanently rejected one is listed in the timeline of the alert. Give anyone who must always be ' +
+        'reached a separate channel.',
     ),
-  helo: networkAddress()
-    .optional()
-    .describe('The name by which the watchdog greets the server. By default the name of this machine.'),
+  helo: networkAddress().optional().describe('The name to send in EHLO. The default is the name of this machine.'),
   tls: pinning().optional(),
-  timeout: duration(1_000, 600_000)
-    .default(60_000)
-    .describe('How long the whole conversation with the server may take for one message.'),
+  timeout: duration(1_000, 600_000).default(60_000).describe('The timeout for the whole SMTP session of one message.'),
 }
 
 const openSchema = z.strictObject(inTheOpen)
 
 /** Checks that a password comes with a user and is sent only over an encrypted connection. */
 function passwordProblem({ user, security }: z.output<typeof openSchema>, password: boolean): string | undefined {
-  if (password !== (user !== undefined)) return 'user and password are given together, or neither'
-  if (password && security === 'none') return 'a password is only sent over TLS: security is starttls or tls'
+  if (password !== (user !== undefined)) return 'user and password must be set together'
+  if (password && security === 'none') return 'a password is only sent over TLS: set security to starttls or tls'
   return undefined
 }
 
@@ -137,7 +135,8 @@ export function fromUrl(url: URL): FromUrl<EmailSettings> {
   const options = optionsOf(url, NAMES, IGNORED)
   // The unknown parameter is not quoted, because a missing `&` could make a password part of its name.
   if (options === undefined) return wrong(`only ${Object.keys(NAMES).join(', ')} may follow the ?`)
-  if (url.protocol === 'smtps:' && options.get('security')) return wrong('smtps:// is TLS from the first byte already')
+  if (url.protocol === 'smtps:' && options.get('security'))
+    return wrong('security cannot be set with smtps://, which always uses TLS')
   if (url.pathname !== '' && url.pathname !== '/') return wrong('nothing is expected between the host and the ?')
   const auth = options.get('auth')?.toLowerCase()
   if (auth === 'oauth2') return wrong('OAuth2 login is not supported')

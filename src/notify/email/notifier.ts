@@ -4,6 +4,7 @@ import { Readable } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import SMTPConnection from 'nodemailer/lib/smtp-connection'
 import { parseJson } from '../../core/json.ts'
+import { spell } from '../../core/phrase.ts'
 import type { Notifier, SendOutcome, SendRequest } from '../../ports/notifier.ts'
 import { loadPin, type Pin } from '../../tls/pinning.ts'
 import { fewWords, refused, withSecrets } from '../outcome.ts'
@@ -289,10 +290,10 @@ const LOGIN_WANTED = new Set([530, 534, 535, 538])
 const ABOUT_US = /\b(?:helo|ehlo|client host)\b/i
 const WHILE: Readonly<Record<Stage, string>> = {
   connect: 'while connecting',
-  greeting: 'before it said hello',
+  greeting: 'before the greeting',
   login: 'during the login',
-  envelope: 'before it took the message',
-  body: 'while it took the message',
+  envelope: 'before sending the message',
+  body: 'while sending the message',
 }
 
 /** The parameters of a delivery attempt, and the secrets to redact from the server's replies. */
@@ -307,7 +308,7 @@ function outcomeOf(trouble: Trouble, tried: Tried): Refused {
   const arrived = { mayHaveArrived: handed }
   if (why === 'stopped') return refused('aborted', 'later', 'the call was cancelled', arrived)
   if (why === 'timeout') {
-    const sentence = `the mail server was not done in ${tried.timeoutMs} ms, ${WHILE[stage]}`
+    const sentence = `the mail server timed out after ${spell(tried.timeoutMs)}, ${WHILE[stage]}`
     return refused('timeout', 'later', sentence, arrived)
   }
   if (why === 'untrusted') return refused('tls', 'later', trouble.sentence ?? 'the mail server cannot be trusted')
@@ -316,24 +317,25 @@ function outcomeOf(trouble: Trouble, tried: Tried): Refused {
 
 function broken({ stage, code = 'UNKNOWN', handed, maxBytes }: Trouble, { plain }: Tried): Refused {
   if (TLS_CODE.test(code)) return refused('tls', 'later', `the secure connection to the mail server failed (${code})`)
-  if (code === 'ENOAUTH') return refused('credentials-refused', 'later', 'the mail server takes no login')
+  if (code === 'ENOAUTH')
+    return refused('credentials-refused', 'later', 'the mail server does not support authentication')
   if (code === 'EAUTH')
     return refused('credentials-refused', 'later', 'the mail server offers no supported login method')
   if (code === 'EMESSAGE') {
     const max = maxBytes === undefined ? '' : `, which is ${maxBytes.toLocaleString('en')} bytes`
-    return refused('too-large', plain ? 'never' : 'plain', `the mail is larger than the mail server takes${max}`)
+    return refused('too-large', plain ? 'never' : 'plain', `the mail exceeds the size limit of the mail server${max}`)
   }
   if (code === 'EPROTOCOL') {
     return refused('malformed-answer', 'later', 'the mail server does not speak SMTP', { mayHaveArrived: handed })
   }
-  const sentence = stage === 'connect' ? 'the mail server was not reached' : 'the mail server broke the connection'
+  const sentence = stage === 'connect' ? 'the mail server is unreachable' : 'the mail server closed the connection'
   return refused('unreachable', 'later', `${sentence} (${code}), ${WHILE[stage]}`, { mayHaveArrived: handed })
 }
 
 function answered(replyCode: number, { stage, reply = '', command }: Trouble, { plain, secrets }: Tried): Refused {
-  const said = `the mail server answered ${fewWords(reply, secrets)}`
+  const said = `the mail server replied ${fewWords(reply, secrets)}`
   const degrade = plain ? 'never' : 'plain'
-  if (command === 'STARTTLS') return refused('tls', 'later', `it offers no STARTTLS: ${said}`)
+  if (command === 'STARTTLS') return refused('tls', 'later', `STARTTLS is not available: ${said}`)
   if (stage === 'login') return refused(replyCode < 500 ? 'server-error' : 'credentials-refused', 'later', said)
   if (stage === 'connect' || stage === 'greeting' || replyCode < 500) return refused('server-error', 'later', said)
   // Many servers delay the rejection of a greeting until the first recipient.

@@ -8,19 +8,18 @@ import { decoded, serverAddress } from '../addresses.ts'
 import { optionsOf } from '../short-url.ts'
 
 export const schema = z.strictObject({
-  server: serverAddress().describe('The Gotify server, with its path where it lives below one.'),
-  token: secret('token').describe('Token of the application in Gotify for which the messages are.'),
+  server: serverAddress().describe('The URL of the Gotify server, including any base path.'),
+  token: secret('token').describe('The token of the Gotify application that sends the messages.'),
   clientToken: secret('token')
     .optional()
-    .describe('Token of a client of the same user. With it a drill sees whether its message is there.'),
+    .describe('A client token of the same user. It lets a drill verify that its message arrived.'),
   tls: pinning().optional(),
-  timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer to one message.'),
+  timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })
 
 export type GotifySettings = SettingsOf<typeof schema>
 
-const FORM =
-  'gotify://HOST/TOKEN, with a path before the token where Gotify lives below one, and ?disabletls=yes without TLS'
+const FORM = 'gotify://HOST/TOKEN, with any base path before the token, and ?disabletls=yes without TLS'
 
 const NAMES = { disabletls: 'disabletls', insecureskipverify: 'insecureskipverify' }
 /** `useheader` can be ignored because the token is always sent in a header. */
@@ -49,11 +48,11 @@ function fromUrl(url: URL): FromUrl<GotifySettings> {
   if (url.username !== '' || url.password !== '') return wrong('no user or password may come before the host')
   if (token === undefined || !/^[\x21-\x7e]{1,200}$/.test(token))
     return wrong('the last part of the path has to be the token')
-  if (options === undefined) return wrong('only disabletls and insecureskipverify are known after the question mark')
+  if (options === undefined) return wrong('only disabletls and insecureskipverify are allowed after the question mark')
   const isPlain = options.isYes('disabletls', false)
   const trustsAnybody = options.isYes('insecureskipverify', false)
-  if (isPlain === undefined) return wrong('disabletls is yes or no')
-  if (trustsAnybody === undefined) return wrong('insecureskipverify is yes or no')
+  if (isPlain === undefined) return wrong('disabletls must be yes or no')
+  if (trustsAnybody === undefined) return wrong('insecureskipverify must be yes or no')
   const scheme = isPlain ? 'http' : 'https'
   const server = [`${scheme}://${url.host}`, ...segments.slice(0, -1)].join('/')
   const tls = trustsAnybody ? { tls: { verify: false } as const } : {}

@@ -182,7 +182,10 @@ describe('reading back', () => {
     const answer = await notifier.readBack?.('1', never)
     expect(answer).toMatchObject({ ok: false, sentence: expect.stringContaining('401') })
     server.mode = 'garbage'
-    expect(await notifier.readBack?.('1', never)).toEqual({ ok: false, sentence: 'its answer lists no messages' })
+    expect(await notifier.readBack?.('1', never)).toEqual({
+      ok: false,
+      sentence: 'the response is not a list of messages',
+    })
     server.mode = 'reset'
     expect(JSON.stringify(await notifier.readBack?.('1', never))).not.toContain('s3cret')
   })

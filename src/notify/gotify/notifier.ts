@@ -55,7 +55,7 @@ export class GotifyNotifier implements Notifier {
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
       if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, token)).sentence }
       const { messages } = parseJsonObject(answer.text) ?? {}
-      if (!Array.isArray(messages)) return { ok: false, sentence: 'its answer lists no messages' }
+      if (!Array.isArray(messages)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: messages.some((one: { id?: unknown } | null) => one?.id === id) }
     } catch (error) {
       if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
@@ -106,7 +106,7 @@ function postedBy(answer: HttpAnswer, token: string, plain: boolean): Posted {
   if (answer.status !== 200) return finalIfPlain(refusedBy(answer, wordsOf(answer, token)), plain)
   const { id } = parseJsonObject(answer.text) ?? {}
   if (typeof id === 'number') return { ok: true, id: String(id) }
-  return refused('malformed-answer', 'later', 'its answer names no message: is this a Gotify server?', {
+  return refused('malformed-answer', 'later', 'the response has no message ID: check that this is a Gotify server', {
     mayHaveArrived: true,
   })
 }

@@ -14,19 +14,19 @@ export const schema = z
     server: serverAddress().prefault('https://ntfy.sh').describe('The ntfy server.'),
     topic: z
       .union([z.string().regex(TOPIC, 'a topic has 1 to 64 letters, digits, dashes and underscores'), secret('token')])
-      .describe('The topic. On a public server whoever knows it can read it: give it as a secret there.'),
-    token: secret('token').optional().describe('Access token, where the server asks for one.'),
-    username: z.string().min(1).optional().describe('User name in place of a token; with `password`.'),
+      .describe('The topic. On a public server, anyone who knows it can read the messages, so give it as a secret.'),
+    token: secret('token').optional().describe('An access token, if the server requires one.'),
+    username: z.string().min(1).optional().describe('A user name to use with `password` instead of a token.'),
     password: secret().optional().describe('Password of the user.'),
     tls: pinning().optional(),
-    timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer to one message.'),
+    timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
   })
   .refine(({ username, password }) => (username === undefined) === (password === undefined), {
-    error: 'username and password belong together',
+    error: 'username and password must be set together',
     path: ['username'],
   })
   .refine(({ token, username }) => token === undefined || username === undefined, {
-    error: 'either token or username and password',
+    error: 'set either token or username and password, not both',
     path: ['token'],
   })
 
@@ -75,13 +75,13 @@ function fromUrl(url: URL): FromUrl<NtfySettings> {
   }
   const [isPlain, trustsAnybody] = [options.isYes('disabletls', false), options.isYes('unverified', false)]
   const scheme = isPlain === true ? 'http' : (options.get('scheme') ?? 'https')
-  if (scheme !== 'https' && scheme !== 'http') return wrong('scheme is http or https')
-  if (isPlain === undefined || trustsAnybody === undefined) return wrong('disabletls... is yes or no')
+  if (scheme !== 'https' && scheme !== 'http') return wrong('scheme must be http or https')
+  if (isPlain === undefined || trustsAnybody === undefined) return wrong('disabletls... must be yes or no')
   if (username === undefined || password === undefined) return wrong('the user or the password is not percent-encoded')
   if (username !== '' && password === '') return wrong('the password is missing')
   // By the convention of other programs, a password without a user is a token.
   const bearer = options.get('token') ?? (username === '' && password !== '' ? password : undefined)
-  if (bearer !== undefined && username !== '') return wrong('either a token or a user with password is used')
+  if (bearer !== undefined && username !== '') return wrong('use either a token or a user and password, not both')
   return {
     ok: true,
     settings: {

@@ -323,9 +323,15 @@ describe('reading back', () => {
     const { server, send, notifier } = await lab({ readable: false })
     const outcome = await send(plainOrNot())
     const ref = outcome.ok ? (outcome.ref ?? '') : ''
-    expect(await notifier.readBack(ref, never)).toEqual({ ok: false, sentence: 'it answered 403: forbidden' })
+    expect(await notifier.readBack(ref, never)).toEqual({
+      ok: false,
+      sentence: 'the server returned HTTP 403: forbidden',
+    })
     server.mode = 'garbage'
-    expect(await notifier.readBack(ref, never)).toEqual({ ok: false, sentence: 'its answer lists no messages' })
+    expect(await notifier.readBack(ref, never)).toEqual({
+      ok: false,
+      sentence: 'the response is not a list of messages',
+    })
     server.mode = 'reset'
     const answer = await notifier.readBack(ref, never)
     expect(answer).toMatchObject({ ok: false })

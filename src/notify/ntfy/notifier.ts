@@ -105,7 +105,7 @@ export class NtfyNotifier implements Notifier {
       if (!answer.ok) return { ok: false, sentence: answer.sentence }
       if (answer.status !== 200) return { ok: false, sentence: refusedBy(answer, wordsOf(answer, secrets)).sentence }
       const ids = answer.text.split('\n').flatMap((line) => (line.trim() === '' ? [] : [parseJsonObject(line)?.id]))
-      if (ids.includes(undefined)) return { ok: false, sentence: 'its answer lists no messages' }
+      if (ids.includes(undefined)) return { ok: false, sentence: 'the response is not a list of messages' }
       return { ok: true, found: ids.includes(id) }
     } catch (error) {
       if (error instanceof SecretMissing) return { ok: false, sentence: error.message }
@@ -141,7 +141,7 @@ function postedBy(answer: HttpAnswer, { secrets }: Access, plain: boolean): Post
       const known = typeof sequence === 'string' && /^[A-Za-z0-9]{1,64}$/.test(sequence) ? ` ${sequence}` : ''
       return { ok: true, id: `${id} ${Number(time) || 0}${known}` }
     }
-    return refused('malformed-answer', 'later', 'its answer names no message: is this an ntfy server?', {
+    return refused('malformed-answer', 'later', 'the response has no message ID: check that this is an ntfy server', {
       mayHaveArrived: true,
     })
   }

@@ -15,22 +15,22 @@ export const schema = z.strictObject({
     .string()
     .regex(DEVICES, 'names of devices, separated by commas, are expected')
     .optional()
-    .describe('Only to these devices of the user, separated by commas. Default: to all.'),
+    .describe('The devices to notify, separated by commas. By default, all devices of the user are notified.'),
   sound: z
     .string()
     .regex(/^[A-Za-z0-9_-]{1,30}$/, 'the name of a sound is expected')
     .optional()
-    .describe('Sound in place of the one that the user has chosen.'),
+    .describe('The sound to play instead of the user’s default.'),
   untilAcknowledged: z
     .enum(['never', 'emergency', 'critical'])
     .prefault('emergency')
     .describe(
-      'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (its priority 2). Below it critical alerts have priority 1, which breaks the quiet hours of the phone.',
+      'The lowest severity at which Pushover repeats a message until it is acknowledged on a phone (its priority 2). Below that severity, critical alerts have priority 1, which bypasses the quiet hours of the phone.',
     ),
   repeatEvery: duration(30_000, 10_800_000).prefault('1m').describe('How often such a message is repeated.'),
   repeatFor: duration(30_000, 10_800_000).prefault('1h').describe('For how long it is repeated.'),
-  apiUrl: serverAddress().prefault('https://api.pushover.net').describe('Where the API lives.'),
-  timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer to one message.'),
+  apiUrl: serverAddress().prefault('https://api.pushover.net').describe('The base URL of the Pushover API.'),
+  timeout: duration(100, 60_000).prefault('10s').describe('The timeout for sending one message.'),
 })
 
 export type PushoverSettings = SettingsOf<typeof schema>
@@ -58,10 +58,10 @@ function fromUrl(url: URL): FromUrl<PushoverSettings> {
   const options = optionsOf(url, { devices: 'device' }, ['priority', 'title'])
   if (token === undefined || !KEY.test(token)) return wrong('the token of the application is missing')
   if (!KEY.test(url.host)) return wrong('the key of the user is missing')
-  if (url.pathname !== '' && url.pathname !== '/') return wrong('there is a path')
-  if (options === undefined) return wrong('only devices is known after the question mark')
+  if (url.pathname !== '' && url.pathname !== '/') return wrong('a path is not allowed')
+  if (options === undefined) return wrong('only devices is allowed after the question mark')
   const device = options.get('device') ?? ''
-  if (device !== '' && !DEVICES.test(device)) return wrong('devices are names, separated by commas')
+  if (device !== '' && !DEVICES.test(device)) return wrong('devices must be a comma-separated list of names')
   return {
     ok: true,
     settings: {

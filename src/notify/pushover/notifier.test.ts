@@ -165,7 +165,7 @@ describe('a message', () => {
     expect(await send(rich())).toMatchObject({
       code: 'rejected',
       advice: 'plain',
-      sentence: 'it answered 400: sound name is invalid',
+      sentence: 'the server returned HTTP 400: sound name is invalid',
     })
     expect(await send({ ...rich(), plain: true })).toMatchObject({ ok: true })
     expect(manners.messages[0]).not.toHaveProperty('sound')
@@ -235,7 +235,7 @@ describe('service failures', () => {
       ok: false,
       code: 'rate-limited',
       advice: 'later',
-      sentence: 'it answered 429: application has exceeded its limit of 0 messages',
+      sentence: 'the server returned HTTP 429: application has exceeded its limit of 0 messages',
       retryAfterMs: waitMs,
       mayHaveArrived: false,
     })

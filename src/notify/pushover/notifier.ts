@@ -90,9 +90,10 @@ function postedBy(answer: HttpAnswer, secrets: readonly string[], plain: boolean
   const { status: said, request, receipt, token, user, errors } = parseJsonObject(answer.text) ?? {}
   if (answer.status === 200 && said === 1) return { ok: true, id: String(receipt ?? request) }
   const words = fewWords(Array.isArray(errors) ? errors.map(String).join(', ') : '', secrets)
-  const sentence = words === '' ? `it answered ${answer.status}` : `it answered ${answer.status}: ${words}`
+  const sentence =
+    words === '' ? `the server returned HTTP ${answer.status}` : `the server returned HTTP ${answer.status}: ${words}`
   if (answer.status === 200) {
-    return refused('malformed-answer', 'later', 'its answer does not say that it took the message', {
+    return refused('malformed-answer', 'later', 'the response does not confirm that the message was accepted', {
       mayHaveArrived: true,
     })
   }

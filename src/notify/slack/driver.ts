@@ -5,13 +5,13 @@ import type { ChannelDriver, FromUrl } from '../../ports/notifier.ts'
 import type { SettingsOf } from '../../ports/settings.ts'
 import { optionsOf } from '../short-url.ts'
 
-const THREAD_EXPECTED = 'the time stamp of a message is expected, digits in quotes such as "1503435956.000247"'
+const THREAD_EXPECTED = 'the timestamp of a message is expected, in quotes, such as "1503435956.000247"'
 const MENTION_EXPECTED = 'channel, here, user:ID or group:ID is expected, with the id of a member or a user group'
 
 /** The configuration of a `slack` channel. */
 export const schema = z.strictObject({
   webhook: secret('token').describe(
-    'URL of the incoming webhook, such as Slack shows it for an app. A secret as a whole: whoever has it can post.',
+    'URL of the incoming webhook, as Slack shows it for an app. Keep the whole URL secret: anyone who has it can post.',
   ),
   mention: z
     .array(
@@ -20,14 +20,14 @@ export const schema = z.strictObject({
     .max(10)
     .default([])
     .describe(
-      'Who is notified when something fires: `user:ID`, `group:ID`, `channel`, `here`. Nobody by default, whatever an alert holds.',
+      'Who is notified when something fires: `user:ID`, `group:ID`, `channel`, `here`. By default no one is mentioned, even if an alert contains a mention.',
     ),
   thread: z
     .string({ error: THREAD_EXPECTED })
     .regex(/^\d{1,12}\.\d{1,9}$/, THREAD_EXPECTED)
     .optional()
-    .describe("Time stamp (`ts`) of a message of the webhook's channel: everything is posted as an answer to it."),
-  timeout: duration(100).default(10_000).describe('How long one call may take.'),
+    .describe("The timestamp (`ts`) of a message in the webhook's channel. All messages are posted as replies to it."),
+  timeout: duration(100).default(10_000).describe('The timeout for one request.'),
 })
 
 export type SlackSettings = SettingsOf<typeof schema>

@@ -138,14 +138,14 @@ describe('service failures', () => {
     expect(refusalIn(outcome)).toMatchObject({
       code: 'not-found',
       advice: 'never',
-      sentence: 'it answered 404: no_service',
+      sentence: 'the server returned HTTP 404: no_service',
     })
   })
 
   it('parts of the webhook URL that Slack echoes are redacted', async () => {
     const { manners, send } = await bench()
     manners.reply = ({ path }) => ({ status: 400, body: `bad request to ${path} with ${path.slice(-23)}` })
-    expect(refusalIn(await send()).sentence).toBe('it answered 400: bad request to *** with ***')
+    expect(refusalIn(await send()).sentence).toBe('the server returned HTTP 400: bad request to *** with ***')
   })
 
   it('a rejected Slack message falls back to the plain form and then fails permanently', async () => {

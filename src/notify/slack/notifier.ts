@@ -49,7 +49,7 @@ export class SlackNotifier implements Notifier {
     const words = fewWords(answer.text, [url.pathname, ...url.pathname.split('/').filter((part) => part.length > 7)])
     if (answer.status !== 200) return refusedBy(answer, words)
     if (answer.text.trim() === 'ok') return { ok: true, id: 'ok' }
-    const sentence = 'it answered 200, but not with ok: something other than Slack answers there'
+    const sentence = 'the response (HTTP 200) is not from Slack: check the webhook URL'
     return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
 }

@@ -6,7 +6,7 @@ import type { SettingsOf } from '../../ports/settings.ts'
 import { optionsOf } from '../short-url.ts'
 
 const CHAT_EXPECTED =
-  'the id of a chat such as -1001234567890 or the name of a channel such as @my_alerts is expected, with :THREAD where it is a topic'
+  'the id of a chat such as -1001234567890 or the name of a channel such as @my_alerts is expected, followed by :THREAD for a topic'
 const CHAT = /^(?:-?\d{1,16}|@[A-Za-z]\w{3,31})(?::\d{1,10})?$/
 
 const chat = () => z.union([z.int().transform(String), z.string().regex(CHAT, CHAT_EXPECTED)], { error: CHAT_EXPECTED })
@@ -19,14 +19,14 @@ export const schema = z.strictObject({
     .describe(
       'The chat to send to, or a list of them: the id of a person, group or channel, or `@name` of a public channel. `ID:THREAD` is a topic of a group.',
     ),
-  threadId: z.int().min(1).optional().describe('The topic to send to in every chat that names none of its own.'),
-  silent: z.boolean().default(false).describe('Messages make no sound.'),
+  threadId: z.int().min(1).optional().describe('The topic to send to in chats that do not specify one.'),
+  silent: z.boolean().default(false).describe('Send messages without a notification sound.'),
   apiUrl: z
-    .url({ protocol: /^https?$/, error: 'an address of http or https is expected' })
+    .url({ protocol: /^https?$/, error: 'an http or https URL is expected' })
     .refine((address) => !/[?#]|^\w+:\/\/[^/]*@/.test(address), 'an address without user, ? and # is expected')
     .default('https://api.telegram.org')
-    .describe('Address of the Bot API, for a server of your own.'),
-  timeout: duration(100).default(10_000).describe('How long one call may take.'),
+    .describe('The URL of the Bot API, if you host your own server.'),
+  timeout: duration(100).default(10_000).describe('The timeout for one request.'),
 })
 
 export type TelegramSettings = SettingsOf<typeof schema>

@@ -142,15 +142,27 @@ describe('service failures', () => {
   })
 
   it.each([
-    ['another token', { token: '123456:another' }, {}, 'credentials-refused', 'it answered 401: Unauthorized'],
-    ['an unknown chat', { chats: {} }, {}, 'not-found', 'it answered 400: Bad Request: chat not found'],
-    ['an unknown topic', {}, { threadId: 8 }, 'not-found', 'it answered 400: Bad Request: message thread not found'],
+    [
+      'another token',
+      { token: '123456:another' },
+      {},
+      'credentials-refused',
+      'the server returned HTTP 401: Unauthorized',
+    ],
+    ['an unknown chat', { chats: {} }, {}, 'not-found', 'the server returned HTTP 400: Bad Request: chat not found'],
+    [
+      'an unknown topic',
+      {},
+      { threadId: 8 },
+      'not-found',
+      'the server returned HTTP 400: Bad Request: message thread not found',
+    ],
     [
       'a chat that it was taken out of',
       { chats: { [A]: { kicked: true } } },
       {},
       'rejected',
-      'it answered 403: Forbidden: bot was kicked from the supergroup chat',
+      'the server returned HTTP 403: Forbidden: bot was kicked from the supergroup chat',
     ],
   ] as const)('a Telegram failure is permanent: %s', async (_, options, settings, code, sentence) => {
     const { send } = await bench(options, settings)
@@ -185,7 +197,7 @@ describe('service failures', () => {
   it('a token that Telegram echoes is redacted', async () => {
     const { manners, send } = await bench()
     manners.reply = ({ path }) => ({ status: 400, body: `no ${path} and no hunter2-bot` })
-    expect(refusalIn(await send()).sentence).toBe('it answered 400: no /bot***/sendMessage and no ***')
+    expect(refusalIn(await send()).sentence).toBe('the server returned HTTP 400: no /bot***/sendMessage and no ***')
   })
 })
 
@@ -209,7 +221,7 @@ describe('several chats', () => {
     const refusal = refusalIn(await send())
     expect(refusal).toMatchObject({ code: 'rejected', advice: 'never' })
     expect(refusal.sentence).toBe(
-      '2 of 3 chats have it; chat -200: it answered 403: Forbidden: bot was kicked from the supergroup chat',
+      '2 of 3 chats received it; chat -200: the server returned HTTP 403: Forbidden: bot was kicked from the supergroup chat',
     )
     await send({ progress: refusal.progress ?? '' })
     expect(manners.messages.map(({ chat }) => chat)).toEqual([A, C])

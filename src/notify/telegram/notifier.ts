@@ -105,7 +105,7 @@ export class TelegramNotifier implements Notifier {
     return {
       ...refusal,
       sentence:
-        all === 1 ? refusal.sentence : `${sent} of ${all} chats have it; chat ${first.chat}: ${refusal.sentence}`,
+        all === 1 ? refusal.sentence : `${sent} of ${all} chats received it; chat ${first.chat}: ${refusal.sentence}`,
       // The shortest delay is enough, because chats with a longer rate limit are skipped on the retry.
       ...(waits.length === 0 ? {} : { retryAfterMs: Math.min(...waits) }),
       mayHaveArrived: refusals.some(({ refusal: { mayHaveArrived } }) => mayHaveArrived),
@@ -228,7 +228,7 @@ function postedOf(answer: HttpAnswer | HttpFailure, token: string, edited?: stri
   }
   const id = typeof said?.result === 'object' && said.ok === true ? said.result?.message_id : undefined
   if (typeof id !== 'number') {
-    const sentence = 'it answered 200, but not with the message: something other than Telegram answers there'
+    const sentence = 'the response (HTTP 200) is not from Telegram: check apiUrl'
     return refused('malformed-answer', 'later', sentence, { mayHaveArrived: true })
   }
   return { ok: true, id: String(id) }
@@ -244,7 +244,7 @@ function refusalOf(answer: HttpAnswer, said: Said | undefined, token: string): R
   const { status } = answer
   const secrets = [token, token.split(':')[1] ?? '']
   const words = fewWords(typeof said?.description === 'string' ? said.description : answer.text, secrets)
-  const sentence = `it answered ${status}: ${words}`
+  const sentence = `the server returned HTTP ${status}: ${words}`
   if (status === 429) {
     const seconds = said?.parameters?.retry_after
     const askedMs =

@@ -19,7 +19,7 @@ export const schema = z
         z.string().refine(isWebAddress, 'an address that begins with http:// or https:// is expected'),
         secret('token'),
       ])
-      .describe('Where each message is posted as JSON. A secret where the address itself holds one.'),
+      .describe('The URL to which each message is posted as JSON. Give it as a secret if it contains one.'),
     token: secret('token').optional().describe('Sent as `Authorization: Bearer TOKEN`.'),
     headers: z
       .record(
@@ -27,20 +27,23 @@ export const schema = z
           .string()
           .regex(HEADER_NAME, 'the name of a header is expected')
           .refine((name) => !RESERVED.test(name), 'this header is set by the program itself'),
-        z.union([z.string().regex(HEADER_VALUE, 'a header is one line of plain characters'), secret('header')]),
+        z.union([
+          z.string().regex(HEADER_VALUE, 'a header value must be one line of printable ASCII'),
+          secret('header'),
+        ]),
       )
       .prefault({})
-      .describe('More headers.'),
+      .describe('Additional HTTP headers to send.'),
     signingSecret: secret()
       .optional()
       .describe(
-        'With it each message is signed: `X-Watchdog-Signature: t=SECONDS,v1=HEX`, the HMAC-SHA256 of the seconds, a dot and the body.',
+        'The secret for signing each message with `X-Watchdog-Signature: t=SECONDS,v1=HEX`, the HMAC-SHA256 of the seconds, a dot and the body.',
       ),
     tls: pinning().optional(),
-    timeout: duration(100, 60_000).prefault('10s').describe('Longest wait for the answer.'),
+    timeout: duration(100, 60_000).prefault('10s').describe('The timeout for one request.'),
   })
   .refine(({ token, headers }) => token === undefined || !Object.keys(headers).some(isAuthorization), {
-    error: 'either token or a header Authorization',
+    error: 'set either token or an Authorization header, not both',
     path: ['token'],
   })
 
@@ -115,15 +118,13 @@ export function fromUrl(url: URL): FromUrl<WebhookSettings> {
   const address = `${scheme}://${user}${host}${url.pathname}${kept.length === 0 ? '' : `?${kept.join('&')}`}`
   if (!URL.canParse(address)) return wrong('it is not a valid address; expected generic://HOST/PATH')
   const method = METHODS.find((one) => one === (options.get('method') || 'POST').toUpperCase())
-  if (method === undefined) return wrong(`method is one of ${METHODS.join(', ')}`)
-  if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return wrong('the only template is json')
+  if (method === undefined) return wrong(`method must be one of ${METHODS.join(', ')}`)
+  if (!/^(?:json)?$/i.test(options.get('template') ?? '')) return wrong('the only supported template is json')
   const type = options.get('contenttype') || undefined
   const all = [...(type === undefined ? [] : [['content-type', type] as const]), ...headers]
   // The error quotes neither the name nor the value, because a missing `&` could put a secret in either.
   if (all.some(([name, value]) => !HEADER_NAME.test(name) || NOT_GIVEN.test(name) || !HEADER_VALUE.test(value))) {
-    return wrong(
-      'a header (@NAME=VALUE) cannot be sent: it is one that HTTP or this program sets, or is not plain text',
-    )
+    return wrong('a header (@NAME=VALUE) cannot be sent: it is reserved or contains invalid characters')
   }
   const form = formOf(options, extra)
   return {

@@ -209,11 +209,13 @@ describe('receiver failures', () => {
 
   it('secrets that the receiver echoes are redacted', async () => {
     const wrongToken = await lab({ token: 'other' }, () => ({ token: new Disclosed('t0ken-one') }))
-    expect(await wrongToken.send(rich())).toMatchObject({ sentence: 'it answered 401: wrong token: Bearer ***' })
+    expect(await wrongToken.send(rich())).toMatchObject({
+      sentence: 'the server returned HTTP 401: wrong token: Bearer ***',
+    })
     const wrongPath = await lab({}, (url) => ({ url: new Disclosed(`${url}/hooks/s3cret%20key?a=b`) }))
     expect(await wrongPath.send(rich())).toMatchObject({
       code: 'not-found',
-      sentence: 'it answered 404: Cannot POST /hooks/***',
+      sentence: 'the server returned HTTP 404: Cannot POST /hooks/***',
     })
   })
 

@@ -74,7 +74,7 @@ describe('a program that works', () => {
     expect(await shed.readAll(never)).toMatchObject({ ok: true, value: [{ outlet: 'a' }, { outlet: 'b' }] })
     expect(errorOf(await shed.turnOff('c', never))).toEqual({
       code: 'no-such-outlet',
-      sentence: "there is no outlet 'c'; known are: a, b",
+      sentence: "there is no outlet 'c'; configured outlets: a, b",
       mayHaveLanded: false,
     })
     expect(errorOf(await (await device()).read('a', never)).code).toBe('no-such-outlet')
@@ -204,7 +204,7 @@ describe('a failing program', () => {
     chmodSync(script, 0o644)
     const error = errorOf(await (await device()).turnOff('', never))
     expect(error).toMatchObject({ code: 'agent-failed', mayHaveLanded: false })
-    expect(error.sentence).toContain('may not be run')
+    expect(error.sentence).toContain('cannot be executed')
   })
 })
 

@@ -101,10 +101,10 @@ export class CommandDevice implements PowerDevice {
   #unknownOutlet(outlet: string): DeviceError | undefined {
     const names = this.#settings.outletNames ?? ['']
     if (names.includes(outlet)) return undefined
-    const known = this.#settings.outletNames?.join(', ') ?? 'none by name: set outletNames'
+    const known = this.#settings.outletNames?.join(', ') ?? 'none (set outletNames)'
     return {
       code: 'no-such-outlet',
-      sentence: `there is no outlet '${outlet}'; known are: ${known}`,
+      sentence: `there is no outlet '${outlet}'; configured outlets: ${known}`,
       mayHaveLanded: false,
     }
   }

@@ -20,12 +20,12 @@ export const schema = z.strictObject({
       error: 'a program with its arguments is expected, or one for each of status, off and on',
     })
     .describe(
-      'Your own program, as a list of program and arguments (no shell). One list: it is run with the action (status, off or on) and ' +
-        'the outlet as its last two arguments. Or a list for each of status, off, on and, if you like, identify: these are ' +
-        'run as they stand, with {outlet} in an argument replaced. Always in the environment: WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
+      'Your own program, as a list of program and arguments (no shell). A single list is run with the action (status, off or on) and ' +
+        'the outlet as its last two arguments. Alternatively, give one list each for status, off, on and optionally identify. These are ' +
+        'run as given, with {outlet} replaced in the arguments. The environment always contains WATCHDOG_ACTION, WATCHDOG_OUTLET ' +
         'and WATCHDOG_DEVICE. Exit code 0 is success; 69 means that the device is not responding, 77 that it refuses the ' +
-        'credentials. status prints one line: on or off, with the watts behind it where there is a meter (on 61.5). It is ' +
-        'required, because an order that was acknowledged is not one that was carried out. identify prints one line, the ' +
+        'credentials. status prints one line: on or off, followed by the watts if there is a meter (on 61.5). It is ' +
+        'required, because an acknowledged command may not have taken effect. identify prints one line, the ' +
         'identity of the device.',
     ),
   outletNames: z
@@ -33,7 +33,9 @@ export const schema = z.strictObject({
     .min(1)
     .refine((names) => new Set(names).size === names.length, 'an outlet is listed twice')
     .optional()
-    .describe('The outlets that the program serves. Leave out where it switches one thing: its outlet is then empty.'),
+    .describe(
+      'The outlets that the program serves. Omit this if it switches a single device; the outlet name is then empty.',
+    ),
   env: z
     .record(
       z
@@ -44,16 +46,13 @@ export const schema = z.strictObject({
     )
     .default({})
     .describe(
-      'Variables for the program, for instance its password as a secret. From the watchdog it inherits PATH, HOME and TZ.',
+      'Environment variables for the program, such as a password given as a secret. It inherits PATH, HOME and TZ from the watchdog.',
     ),
-  id: oneLine()
-    .max(200)
-    .optional()
-    .describe('The identity to pin. Where identify is given too, its answer must be this one.'),
-  timeout: duration(100).default(30_000).describe('How long one run of the program may take before it is ended.'),
+  id: oneLine().max(200).optional().describe('The identity to pin. If identify is also given, its output must match.'),
+  timeout: duration(100).default(30_000).describe('How long one run of the program may take before it is killed.'),
   verifyWithin: duration()
     .default(10_000)
-    .describe('How long after OFF or ON status is asked again until it reports the wanted state.'),
+    .describe('How long to keep polling status after OFF or ON until it reports the requested state.'),
 })
 
 export type CommandSettings = z.output<typeof schema>

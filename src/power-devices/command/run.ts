@@ -1,4 +1,5 @@
 import { Secret, SecretMissing } from '../../config/secret.ts'
+import { spell } from '../../core/phrase.ts'
 import type { DeviceError, DeviceErrorCode } from '../../ports/power-device.ts'
 import { secretWords } from '../../process/configured-words.ts'
 import { lastWords } from '../../process/last-words.ts'
@@ -36,7 +37,7 @@ export async function runCommand(
       return refused(`the ${action} command was not run: the variable ${name}: ${error.message}`)
     }
     if (env[name].includes('\0'))
-      return refused(`the ${action} command was not run: the variable ${name} holds a NUL byte`)
+      return refused(`the ${action} command was not run: the variable ${name} contains a NUL byte`)
     if (value instanceof Secret) secrets.push(env[name])
   }
   const [program = '', ...args] = argvOf(settings.command, action, outlet)
@@ -69,11 +70,10 @@ function judge(outcome: ChildOutcome, action: CommandAction, secrets: readonly s
     const words = lastWords(outcome, secrets)
     return { error: { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded } }
   }
-  if (outcome.aborted) return error('aborted', `the ${action} command was ended before it had finished`)
+  if (outcome.aborted) return error('aborted', `the ${action} command was stopped before it finished`)
   if (!started) return error('agent-failed', end.sentence)
   if (outcome.timedOut) {
-    const seconds = Math.round(outcome.durationMs / 1000)
-    return error('timeout', `the ${action} command was ended after ${seconds} s without an answer`)
+    return error('timeout', `the ${action} command timed out after ${spell(outcome.durationMs)}`)
   }
   if (end.kind !== 'exited') {
     return error(

@@ -34,14 +34,12 @@ export const schema = z.strictObject({
     .string()
     .regex(OPTION_NAME)
     .default('plug')
-    .describe(
-      'The option that passes the outlet to the agent. Left out of the call where the outlet is empty (a BMC).',
-    ),
+    .describe('The option that passes the outlet to the agent. It is omitted if the outlet is empty, as for a BMC.'),
   timeout: duration(1000)
     .default(60_000)
     .describe(
-      'How long one run of the agent may take; OFF and ON are two runs each, the order and the verification. ' +
-        "Longer than the agent's own power_timeout, or it is ended before it can give up by itself.",
+      'How long one run of the agent may take; OFF and ON each take two runs, the command and the verification. ' +
+        "Make it longer than the agent's own power_timeout, so that the agent can report its own timeout.",
     ),
 })
 

@@ -1,4 +1,5 @@
 import { basename } from 'node:path'
+import { spell } from '../../core/phrase.ts'
 import type { DeviceError, DeviceErrorCode, OutletReading } from '../../ports/power-device.ts'
 import { lastWords } from '../../process/last-words.ts'
 import type { ChildOutcome } from '../../process/run-child.ts'
@@ -96,7 +97,7 @@ const BY_MESSAGE: readonly { readonly says: RegExp; readonly code: DeviceErrorCo
   {
     says: /Unable to obtain correct plug status/i,
     code: 'agent-failed',
-    hint: 'a wrong password, a wrong outlet or no connection: the agent does not say which',
+    hint: 'the cause may be a wrong password, a wrong outlet or no connection',
   },
 ]
 
@@ -116,9 +117,9 @@ export function agentError(run: AgentRun): DeviceError {
   const error = (code: DeviceErrorCode, sentence: string, mayHaveLanded = run.switches): DeviceError => {
     return { code, sentence: words === '' ? sentence : `${sentence}: ${words}`, mayHaveLanded }
   }
-  if (run.outcome.aborted) return error('aborted', `${what} was ended before it had finished`)
+  if (run.outcome.aborted) return error('aborted', `${what} was stopped before it finished`)
   if (run.outcome.timedOut) {
-    return error('timeout', `${what} was ended after ${Math.round(run.outcome.durationMs / 1000)} s without an answer`)
+    return error('timeout', `${what} timed out after ${spell(run.outcome.durationMs)}`)
   }
   if (end.kind !== 'exited') {
     return error('agent-failed', `${what} was killed${end.kind === 'signalled' ? ` by ${end.signal}` : ''}`)
@@ -133,7 +134,7 @@ export function agentError(run: AgentRun): DeviceError {
 
 function missingSentence(agent: string, end: { readonly code: string; readonly sentence: string }): string {
   if (end.code !== 'ENOENT') return end.sentence
-  if (agent.startsWith('/')) return `${agent} does not exist, or the interpreter that it names does not`
+  if (agent.startsWith('/')) return `${agent} or its script interpreter does not exist`
   const own = agent.replaceAll('_', '-').replace(/^fence-/, 'fence-agents-')
   return `${agent} is not installed: it comes with the Debian package fence-agents, in newer releases with ${own}`
 }

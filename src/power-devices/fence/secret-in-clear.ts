@@ -30,7 +30,7 @@ function fencePlain(agent: string, options: Options): { readonly how: string; re
   const isOn = (...keys: string[]) => keys.some((key) => /^(?:1|true|yes|on)$/i.test(given.get(key) ?? ''))
   const isOff = (key: string) => /^(?:0|false|no|off)$/i.test(given.get(key) ?? '')
   const encrypted = isOn('ssl', 'ssl_secure', 'ssl_insecure')
-  if (TELNET_ONLY.has(name)) return { how: 'by telnet', remedy: 'Keep the device in a network of its own.' }
+  if (TELNET_ONLY.has(name)) return { how: 'by telnet', remedy: 'Keep the device on an isolated network.' }
   if (TELNET.has(name) && !isOn('ssh', 'secure')) return { how: 'by telnet', remedy: 'Set `ssh: true` in its options.' }
   if ((HTTP.has(name) || isOff('ssl')) && !encrypted) {
     return { how: 'over plain HTTP', remedy: 'Set `ssl: true` in its options.' }

@@ -124,7 +124,7 @@ class HomeAssistantProtocol implements DeviceProtocol {
     const { entity, pinDevice } = this.#settings
     if (!pinDevice) return { ok: true, value: entity }
     const body = { template: `{{ device_id('${entity}') | to_json }}` }
-    const refused = 'the token is not that of an administrator: use one that is, or set `pinDevice: false`'
+    const refused = 'the token lacks administrator rights: use an administrator token, or set `pinDevice: false`'
     const id = jsonOf(await request(this.#settings, 'template', call, { body }), registryId, call, refused)
     return id.ok ? { ok: true, value: id.value ?? entity } : id
   }

@@ -16,7 +16,9 @@ const schema = z.strictObject({
   entity: z
     .string()
     .regex(/^(?:switch|light)\.[a-z0-9_]{1,248}$/, 'one switch entity such as switch.pve1, or a light, is expected')
-    .describe('The switch, or the light if Home Assistant lists the plug as one. Each is a power device of its own.'),
+    .describe(
+      'The switch, or the light if Home Assistant lists the plug as one. Each entity is a separate power device.',
+    ),
   powerSensor: z
     .string()
     .regex(/^sensor\.[a-z0-9_]{1,248}$/, 'one sensor entity such as sensor.pve1_power is expected')

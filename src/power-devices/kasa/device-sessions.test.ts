@@ -99,9 +99,9 @@ describe('sessions', () => {
 describe('timeouts', () => {
   test('an unanswered OFF is tried three times, a second apart, and may have taken effect', async () => {
     bench.device.script('request', 'ok', 'no-reply', 'no-reply', 'no-reply')
-    const error = failure(await connect(bench, { timeout: 400 }).turnOff('1', signal()))
+    const error = failure(await connect(bench, { timeout: 500 }).turnOff('1', signal()))
     expect(error).toMatchObject({ code: 'timeout', mayHaveLanded: true })
-    expect(error.sentence).toContain('within 400ms')
+    expect(error.sentence).toContain('within 1 s')
     expect(bench.slept).toEqual([1000, 1000])
     expect(bench.device.states[1]).toBe(0)
   })

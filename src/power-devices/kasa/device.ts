@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { formatDuration } from '../../config/values.ts'
+import { spell } from '../../core/phrase.ts'
 import {
   type DeviceIdentity,
   OFF_LEAVES_WITHIN_MS,
@@ -102,7 +102,7 @@ export class KasaDevice implements PowerDevice {
       const seen = await this.#look(within)
       if (!seen.ok) return seen
       const readings = await this.#reader.meter(seen.value, seen.value.outlets, within)
-      return signal.aborted ? failed('aborted', 'given up', false) : { ok: true, value: readings }
+      return signal.aborted ? failed('aborted', 'the call was cancelled', false) : { ok: true, value: readings }
     })
   }
 
@@ -112,7 +112,9 @@ export class KasaDevice implements PowerDevice {
       if (!found.ok) return found
       await this.#keepTimer(found.value, within)
       const [reading] = await this.#reader.meter(found.value.info, [found.value.outlet], within)
-      return signal.aborted ? failed('aborted', 'given up', false) : { ok: true, value: reading as OutletReading }
+      return signal.aborted
+        ? failed('aborted', 'the call was cancelled', false)
+        : { ok: true, value: reading as OutletReading }
     })
   }
 
@@ -173,7 +175,7 @@ export class KasaDevice implements PowerDevice {
     if (result.ok) return result
     const { code, what, mayHaveLanded } = result
     const late = code === 'aborted' && deadline.expired()
-    const words = late ? `no result within ${formatDuration(budgetMs)}` : what
+    const words = late ? `no result within ${spell(budgetMs)}` : what
     const sentence = `${this.name} (kasa at ${this.#settings.address}), ${deed}: ${words}`
     return { ok: false, error: { code: late ? 'timeout' : code, sentence, mayHaveLanded } }
   }
@@ -189,7 +191,7 @@ export class KasaDevice implements PowerDevice {
     if (!seen.ok) return seen
     this.#deviceId ??= seen.value.deviceId
     if (seen.value.deviceId !== this.#deviceId) {
-      return failed('identity-mismatch', `device ${seen.value.deviceId} answers instead of ${this.#deviceId}`)
+      return failed('identity-mismatch', `device ${seen.value.deviceId} responded instead of ${this.#deviceId}`)
     }
     const found = findOutlet(seen.value, outlet)
     return found.ok ? { ok: true, value: { info: seen.value, outlet: found.value } } : found
@@ -233,10 +235,10 @@ export class KasaDevice implements PowerDevice {
     const seen = this.#lastSeen()
     const switched = await this.#switch(outlet, 'off', deadline.signal, mayLeave, seen).finally(() => deadline.end())
     if (switched.ok || switched.code !== 'aborted' || !deadline.expired()) return switched
-    const within = formatDuration(withinMs)
+    const within = spell(withinMs)
     const what = switched.mayHaveLanded
-      ? `no answer to the OFF within ${within}`
-      : `the OFF could not be sent within ${within}, and is not sent later: nothing was switched`
+      ? `no response to the OFF within ${within}`
+      : `the OFF could not be sent within ${within}, and will not be sent later: nothing was switched`
     return { ...switched, code: 'timeout', what }
   }
 

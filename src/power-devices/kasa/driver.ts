@@ -24,23 +24,21 @@ export const schema = z
       .union([z.string().min(1), secret()])
       .optional()
       .describe(
-        'E-mail address of the TP-Link account that the device is bound to, preferably with the capitals that it has there. May be a secret.',
+        'E-mail address of the TP-Link account that the device is bound to, preferably with its exact capitalization. It may be given as a secret.',
       ),
     password: secret()
       .optional()
       .describe('Password of that account. Leave both out for a device that was never bound to an account.'),
-    timeout: duration(100)
-      .default(5000)
-      .describe('How long to wait for each answer of the device before the try counts as lost.'),
+    timeout: duration(100).default(5000).describe('The timeout for each response from the device.'),
     transport: z
       .enum(['auto', 'klap', 'tpap', 'aes', 'legacy'])
       .default('auto')
       .describe(
-        'The protocol to speak. auto tries KLAP, TPAP, AES and legacy in turn, and looks again when the device has changed its protocol.',
+        'The protocol to use. auto tries KLAP, TPAP, AES and legacy in turn, and detects it again if the device changes protocol.',
       ),
   })
   .refine((settings) => (settings.username === undefined) === (settings.password === undefined), {
-    error: 'username and password belong together: give both, or neither',
+    error: 'username and password must be set together',
     path: ['password'],
   })
 

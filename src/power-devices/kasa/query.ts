@@ -118,7 +118,8 @@ export class QueryLine {
 
   async #inTurn(signal: AbortSignal, ask: () => Promise<Queried>): Promise<Queried> {
     const release = await this.#turn.take(signal)
-    if (release === 'aborted') return { ok: false, code: 'aborted', what: 'given up', mayHaveLanded: false }
+    if (release === 'aborted')
+      return { ok: false, code: 'aborted', what: 'the call was cancelled', mayHaveLanded: false }
     if (release === 'crowded') {
       return { ok: false, code: 'refused', what: 'too many requests are already waiting for it', mayHaveLanded: false }
     }
@@ -156,7 +157,7 @@ export class QueryLine {
         return stop('mismatch', `in ${count.mismatches} handshakes, ${result.what}`)
       if (count.failures >= maxTries) return stop(result.cause, result.what)
       await this.#runtime.sleep(pauseAfter(result, count.mismatches), signal)
-      if (signal.aborted) return stop('aborted', 'given up')
+      if (signal.aborted) return stop('aborted', 'the call was cancelled')
     }
   }
 }

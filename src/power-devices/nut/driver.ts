@@ -7,7 +7,7 @@ import { slowestCommandMs, timingKeys } from '../timing.ts'
 const { timeout, verifyWithin } = timingKeys('5s', '60s')
 
 const schema = z.strictObject({
-  server: networkAddress().describe('Where upsd runs. It must not run on a host that it switches.'),
+  server: networkAddress().describe('The address of the upsd server. It must not run on a host that it switches.'),
   port: port().default(3493).describe('TCP port of upsd.'),
   upsName: z
     .string()
@@ -28,12 +28,12 @@ const schema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Use `outlet.N.load.on.delay` as the timer in the device. Only for models where it takes seconds, and -1 cancels it.',
+      'Use `outlet.N.load.on.delay` as the timer in the device. Enable this only for models on which it takes seconds and -1 cancels it.',
     ),
   tls: pinning().optional(),
   timeout,
   verifyWithin: verifyWithin.describe(
-    "How long upsd may take to show a new state, or that the device is gone. Longer than the `pollfreq` of NUT's driver.",
+    "How long upsd may take to report a new state or a lost device. Make it longer than the `pollfreq` of NUT's driver.",
   ),
 })
 

@@ -120,7 +120,7 @@ class Redfish implements DeviceProtocol {
     const reason = /"MessageId"\s*:\s*"([\w.]{1,100})"/.exec(answer.value.text)?.[1]
     // 302 and 303 may point to the result of a command that was accepted.
     const mayHaveLanded = status >= 500 || status === 302 || status === 303
-    return failed('refused', `it answers ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`, mayHaveLanded)
+    return failed('refused', `it rejected ${type} with HTTP ${status}${reason ? ` (${reason})` : ''}`, mayHaveLanded)
   }
 
   /**

@@ -26,7 +26,7 @@ export const setup: DeviceSetup = {
       { key: 'port', value: port },
       { key: 'username', value: username },
       { key: 'password', value: secret },
-      { key: 'tls', value: pin?.value, comment: 'as first seen: compare it with the certificate in the BMC' },
+      { key: 'tls', value: pin?.value, comment: 'trusted on first use: compare it with the certificate in the BMC' },
     ]
     return { ok: true, value }
   },

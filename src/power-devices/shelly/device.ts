@@ -124,7 +124,7 @@ class ShellyProtocol implements DeviceProtocol {
     const after = sent.ok ? await this.#relay(outlet, call) : sent
     if (!after.ok) return after
     return after.value.hasTimer
-      ? failed('refused', 'its timer still runs: disable "auto on" and "auto off" there')
+      ? failed('refused', 'its timer is still running: disable "auto on" and "auto off" there')
       : DONE
   }
 

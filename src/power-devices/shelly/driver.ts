@@ -12,7 +12,11 @@ const schema = z.strictObject({
     .default(false)
     .describe('Use HTTPS from the first request. Otherwise a redirect to HTTPS is followed.'),
   tls: pinning().optional(),
-  username: z.string().min(1).default('admin').describe('Its user. Only Gen 1 devices can have another than admin.'),
+  username: z
+    .string()
+    .min(1)
+    .default('admin')
+    .describe('The user name. Only Gen 1 devices allow a name other than admin.'),
   password: secret().optional().describe('Its password, if one is set.'),
   digestOnly: z.boolean().default(false).describe('Never send the password itself, which only Gen 1 devices need.'),
   ...timingKeys(),

@@ -83,7 +83,7 @@ class TasmotaProtocol implements DeviceProtocol {
     const answer = await this.#command('Status 0', call)
     if (!answer.ok) return answer
     const { data } = status.safeParse(answer.value)
-    if (data === undefined) return failed('malformed-answer', 'its answer is not the status of a Tasmota device')
+    if (data === undefined) return failed('malformed-answer', 'the response is not the status of a Tasmota device')
     if (only === undefined) await this.#readPulses(call)
     const outlets = outletsOf(data, this.#pulses)
     if (outlets.length === 0) return failed('refused', 'it has no relay: check its template')
@@ -137,7 +137,7 @@ class TasmotaProtocol implements DeviceProtocol {
     const warning = deviceText(answer.value.WARNING)
     // Older firmware rejects a login with status 200.
     if (warning?.includes('password=')) return failed('credentials-refused', refused)
-    if (warning !== undefined) return failed('refused', `it says: ${warning}`, call.mayLeave !== undefined)
+    if (warning !== undefined) return failed('refused', `it reports: ${warning}`, call.mayLeave !== undefined)
     if (answer.value.Command === undefined) return answer
     return failed(answer.value.Command === 'Unknown' ? 'not-supported' : 'refused', `it rejects the command ${cmnd}`)
   }
@@ -174,7 +174,9 @@ function faultsOf(settings: z.output<typeof status>['Status'], pulses: Pulses, i
   return reportedFaults({
     locked: PowerOnState === 4 ? 'PowerOnState 4 locks the relay' : isLocked && `PowerLock${index + 1} is set`,
     'auto-off': pulse > 0 && PowerOnState !== 5 && `PulseTime${index + 1} is ${pulse}`,
-    'stays-off': startsOff ? `PowerOnState is ${PowerOnState}` : forgets && 'SetOption0 is off, so it saves no state',
+    'stays-off': startsOff
+      ? `PowerOnState is ${PowerOnState}`
+      : forgets && 'SetOption0 is off, so the state is not saved',
     'ignores-commands': pulses.isIgnored && 'its firmware acknowledges Tasmota commands that it does not know',
   })
 }

@@ -6,7 +6,11 @@ import { slowestCommandMs, timingKeys } from '../timing.ts'
 const schema = z.strictObject({
   address: networkAddress().describe('Host name or IP address of the device. A DHCP reservation is advisable.'),
   port: port().default(80).describe('TCP port of its web interface.'),
-  username: z.string().min(1).default('admin').describe('Its user. Only a custom build has another than admin.'),
+  username: z
+    .string()
+    .min(1)
+    .default('admin')
+    .describe('The user name. Only a custom build allows a name other than admin.'),
   password: secret().optional().describe('Its `WebPassword`, if one is set.'),
   ...timingKeys(),
 })
@@ -26,7 +30,7 @@ export const tasmotaDriver = {
     password && {
       to: address,
       how: 'over plain HTTP',
-      remedy: 'Use this password nowhere else, and keep the device in a network of its own.',
+      remedy: 'Use this password nowhere else, and keep the device on an isolated network.',
     },
   slowestCommandMs,
   create: async (name, settings) => (await import('./device.ts')).createTasmota(name, settings),

@@ -13,14 +13,16 @@ const schema = z.strictObject({
     .string()
     .regex(/^[ -~]{1,16}$/, 'a user name of 1 to 16 ASCII characters is expected')
     .describe('A user of the BMC who may use IPMI over LAN.'),
-  password: secret().describe('Password of that user, of at most 20 bytes.'),
+  password: secret().describe('The password of that user, at most 20 bytes long.'),
   privilege: z
     .enum(['operator', 'administrator'])
     .default('operator')
-    .describe('The level that the session asks for. Operator is enough to control power.'),
+    .describe('The privilege level to request for the session. Operator is enough to control power.'),
   cipher: z.int().min(1).max(17).optional().describe('The IPMI 2.0 cipher suite. Without it, 3 and 17 are tried.'),
-  agent: program().default('/usr/sbin/fence_ipmilan').describe('Path of fence_ipmilan, which switches.'),
-  ipmitool: program().default('/usr/bin/ipmitool').describe('Path of ipmitool, which reads and which the agent runs.'),
+  agent: program().default('/usr/sbin/fence_ipmilan').describe('The path of fence_ipmilan, which switches the power.'),
+  ipmitool: program()
+    .default('/usr/bin/ipmitool')
+    .describe('The path of ipmitool, which reads the power state and is also run by the agent.'),
   ...timingKeys('15s', '30s'),
 })
 

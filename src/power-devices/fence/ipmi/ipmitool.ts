@@ -30,12 +30,12 @@ const FAILURES: readonly (readonly [RegExp, DeviceErrorCode, string])[] = [
     'unreachable',
     'no reply: check the address, and that IPMI over LAN is enabled in the BMC',
   ],
-  [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'it does not offer the command'],
+  [/Unable to send RAW command .*rsp=0x(?:c1|d4)/, 'not-supported', 'the command is not supported'],
   // The BMC responded to the first message, because otherwise the "no reply" pattern above would have matched.
   [
     /Unable to establish IPMI v2/,
     'protocol-unsupported',
-    'it opens no session: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that it offers',
+    'no session could be opened: check that IPMI 2.0 is enabled in the BMC, and set cipher to a suite that it offers',
   ],
 ]
 

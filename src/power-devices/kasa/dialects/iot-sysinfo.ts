@@ -95,7 +95,7 @@ function inSlotOrder<T extends { readonly target: { readonly childId: string } }
 
 function plugOutlet(info: Shape): Outlet[] | string {
   const { model = '', child_num: childNum = 0 } = info
-  if (childNum > 0 || STRIP_MODEL.test(model)) return 'its get_sysinfo leaves out the children that the strip has'
+  if (childNum > 0 || STRIP_MODEL.test(model)) return 'its get_sysinfo omits the outlets of the strip'
   if (info.relay_state === undefined) return 'its get_sysinfo has neither children nor a relay_state'
   return [{ outlet: '0', state: stateOf(info.relay_state), ...aliased(info.alias), target: { kind: 'plug' } }]
 }

@@ -59,7 +59,7 @@ function message(target: Target | 'device', method: string, params?: object, cha
 
 function answerIn(reply: unknown, method: string): Answer {
   if (!isRecord(reply) || typeof reply.error_code !== 'number') {
-    return { kind: 'malformed', odd: `its reply holds no answer to ${method}`, otherDialect: isRecord(reply) }
+    return { kind: 'malformed', odd: `its reply has no result for ${method}`, otherDialect: isRecord(reply) }
   }
   const { error_code: errorCode, result } = reply
   if (errorCode === 0) return { kind: 'answer', value: isRecord(result) ? result : {} }

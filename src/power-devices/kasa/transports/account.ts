@@ -32,7 +32,7 @@ export class Account {
     try {
       return { username: typeof username === 'string' ? username : username.reveal(), password: password.reveal() }
     } catch (error) {
-      if (error instanceof SecretMissing) return `the configured account is not known: ${error.message}`
+      if (error instanceof SecretMissing) return `the configured account cannot be read: ${error.message}`
       throw error
     }
   }

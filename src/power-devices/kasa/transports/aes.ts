@@ -135,7 +135,7 @@ async function logIn(tunnel: Tunnel, params: object, signal: AbortSignal): Promi
   const answer = envelope.safeParse(parseJson(reply.text)).data
   if (answer !== undefined && LOGIN_REFUSED.includes(answer.error_code)) return 'refused'
   const token = answer?.result?.token
-  if (token === undefined) return handshakeFailure('garbage', 'it answered the AES login without a token')
+  if (token === undefined) return handshakeFailure('garbage', 'it responded to the AES login without a token')
   const request = requester(tunnel, `/app?token=${encodeURIComponent(token)}`)
   return { ok: true, value: { timeoutSeconds: tunnel.timeoutSeconds, request } }
 }
@@ -150,7 +150,7 @@ function requester({ endpoint, headers, key, iv }: Tunnel, path: string): Sessio
     const answer = envelope.safeParse(parseJson(reply.body.toString())).data
     if (answer === undefined) return requestFailure('garbage', `its reply (HTTP ${reply.status}) is not an AES message`)
     if (answer.error_code !== 0) {
-      return requestFailure('session-lost', `it answered error ${answer.error_code} to a request in its session`)
+      return requestFailure('session-lost', `it returned error ${answer.error_code} for a request in an open session`)
     }
     try {
       const decipher = createDecipheriv('aes-128-cbc', key, iv)

@@ -38,7 +38,7 @@ export const always: MayLeave = () => true
 export const TOO_OLD: ExchangeFailure = {
   ok: false,
   cause: 'late',
-  what: 'the order had become too old to be sent',
+  what: 'the command could not be sent before its deadline',
   sent: false,
   stage: 'connect',
 }
@@ -82,11 +82,11 @@ export function socketFailure(error: NodeJS.ErrnoException, port: number): { cau
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') {
     return { cause: 'unreachable', what: `its name cannot be resolved (${code})` }
   }
-  if (code.startsWith('HPE_')) return { cause: 'garbage', what: `port ${port} answered something that is not HTTP` }
+  if (code.startsWith('HPE_')) return { cause: 'garbage', what: `port ${port} did not respond with HTTP` }
   if (code === 'ECONNRESET' || code === 'EPIPE') {
-    return { cause: 'disconnected', what: `the connection to port ${port} broke off (${code})` }
+    return { cause: 'disconnected', what: `the connection to port ${port} was reset (${code})` }
   }
-  if (code === 'ETIMEDOUT') return { cause: 'timeout', what: `port ${port} did not answer (${code})` }
+  if (code === 'ETIMEDOUT') return { cause: 'timeout', what: `port ${port} did not respond (${code})` }
   return { cause: 'unreachable', what: `port ${port} cannot be reached (${code})` }
 }
 

@@ -1,6 +1,6 @@
 import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { isIPv6 } from 'node:net'
-import { formatDuration } from '../../../config/values.ts'
+import { spell } from '../../../core/phrase.ts'
 import { always, type Cause, discard, type MayLeave, socketFailure, TOO_OLD } from './exchange.ts'
 
 /** Real devices send far smaller responses, so a larger one comes from something else. */
@@ -43,7 +43,8 @@ export function post(
   mayLeave: MayLeave = always,
 ): Promise<HttpReply> {
   const { promise, resolve } = Promise.withResolvers<HttpReply>()
-  if (signal.aborted) return Promise.resolve({ ok: false, cause: 'aborted', what: 'given up', connected: false })
+  if (signal.aborted)
+    return Promise.resolve({ ok: false, cause: 'aborted', what: 'the call was cancelled', connected: false })
   let connected = false
   const outgoing = request({
     host: endpoint.address,
@@ -62,7 +63,7 @@ export function post(
     resolve(reply)
   }
   const fail = (failure: Failure) => settle({ ok: false, ...failure, connected })
-  const onAbort = () => fail({ cause: 'aborted', what: 'given up' })
+  const onAbort = () => fail({ cause: 'aborted', what: 'the call was cancelled' })
   const timer = setTimeout(() => fail(tooSlow(endpoint, path, connected)), endpoint.timeoutMs)
   signal.addEventListener('abort', onAbort, { once: true })
   collect(outgoing, endpoint.port, settle, fail)
@@ -78,10 +79,10 @@ export function post(
 }
 
 function tooSlow(endpoint: Endpoint, path: string, connected: boolean): Failure {
-  const patience = formatDuration(endpoint.timeoutMs)
+  const limit = spell(endpoint.timeoutMs)
   // The session token is removed from the path.
-  const what = connected ? `no complete answer to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
-  return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${patience}` }
+  const what = connected ? `no complete response to ${path.replace(/\?.*|\/stok=[^/]*/, '')}` : 'no connection'
+  return { cause: 'timeout', what: `${what} on port ${endpoint.port} within ${limit}` }
 }
 
 function collect(
@@ -93,7 +94,7 @@ function collect(
   let incoming: IncomingMessage | undefined
   const brokeOff: Failure = {
     cause: 'disconnected',
-    what: `the connection to port ${port} broke off before the answer`,
+    what: `the connection to port ${port} closed before the response was complete`,
   }
   outgoing.on('response', (response) => {
     incoming = response
@@ -101,7 +102,7 @@ function collect(
     let bytes = 0
     response.on('data', (chunk: Buffer) => {
       bytes += chunk.length
-      if (bytes > MAX_REPLY_BYTES) fail({ cause: 'garbage', what: `port ${port} answered far too much` })
+      if (bytes > MAX_REPLY_BYTES) fail({ cause: 'garbage', what: `port ${port} sent an oversized response` })
       else chunks.push(chunk)
     })
     response.on('end', () => {

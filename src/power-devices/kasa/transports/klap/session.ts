@@ -27,10 +27,11 @@ export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
       const answered = first.status === 200 ? `${first.body.length} bytes` : first.status
       // A 5xx status indicates an overloaded device rather than unsupported firmware.
       const cause = first.status >= 500 ? 'garbage' : 'foreign'
-      return handshakeFailure(cause, `it answered ${answered} to a KLAP handshake on port ${endpoint.port}`)
+      return handshakeFailure(cause, `it returned ${answered} in response to a KLAP handshake on port ${endpoint.port}`)
     }
     const given = parseSessionCookie(first.setCookie)
-    if (given === undefined) return handshakeFailure('foreign', 'it answered a KLAP handshake without a session cookie')
+    if (given === undefined)
+      return handshakeFailure('foreign', 'it responded to a KLAP handshake without a session cookie')
     const remote = first.body.subarray(0, SEED_BYTES)
     const match = matchProof(first.body.subarray(SEED_BYTES), local, remote, account.candidates())
     if (match === undefined)
@@ -40,7 +41,7 @@ export function klapHandshake({ endpoint, account, runtime }: Link): Handshake {
     const second = await post(endpoint, '/app/handshake2', proof, { Cookie: given.cookie }, signal)
     if (!second.ok) return handshakeFailure(second.cause, second.what)
     if (second.status !== 200) {
-      return handshakeFailure('session-lost', `it answered ${second.status} to its second handshake`)
+      return handshakeFailure('session-lost', `it returned HTTP ${second.status} for the second handshake`)
     }
     const request = requester(endpoint, given.cookie, deriveKeys(local, remote, match.auth), match.version)
     return { ok: true, value: { timeoutSeconds: given.timeoutSeconds, request } }
@@ -56,7 +57,7 @@ function requester(endpoint: Endpoint, cookie: string, keys: KlapKeys, version: 
     if (!reply.ok) return requestFailure(reply.cause, reply.what, reply.connected)
     if (reply.status !== 200) {
       const cause = reply.status === 403 ? 'session-lost' : 'garbage'
-      return requestFailure(cause, `it answered ${reply.status} to a request in its session`)
+      return requestFailure(cause, `it returned HTTP ${reply.status} for a request in an open session`)
     }
     const plain = decrypt(keys, seq, reply.body)
     return plain.ok ? { ok: true, text: plain.text, via: `klap-${version}` } : requestFailure('garbage', plain.odd)

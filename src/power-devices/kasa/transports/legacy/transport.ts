@@ -1,5 +1,5 @@
 import { connect } from 'node:net'
-import { formatDuration } from '../../../../config/values.ts'
+import { spell } from '../../../../core/phrase.ts'
 import { always, type Cause, discard, type Exchanged, socketFailure, TOO_OLD, type Transport } from '../exchange.ts'
 import type { Endpoint } from '../http.ts'
 import { readFrame, xorFrame } from './cipher.ts'
@@ -23,7 +23,13 @@ export class XorTransport implements Transport {
 
   exchange(question: string, signal: AbortSignal, mayLeave = always): Promise<Exchanged> {
     if (signal.aborted) {
-      return Promise.resolve({ ok: false, cause: 'aborted', what: 'given up', sent: false, stage: 'connect' })
+      return Promise.resolve({
+        ok: false,
+        cause: 'aborted',
+        what: 'the call was cancelled',
+        sent: false,
+        stage: 'connect',
+      })
     }
     const { address, port, timeoutMs } = this.#endpoint
     const { promise, resolve } = Promise.withResolvers<Exchanged>()
@@ -40,10 +46,10 @@ export class XorTransport implements Transport {
     const fail = (cause: Cause, what: string) => {
       settle({ ok: false, cause, what, sent, stage: sent ? 'request' : 'connect' })
     }
-    const onAbort = () => fail('aborted', 'given up')
+    const onAbort = () => fail('aborted', 'the call was cancelled')
     const timer = setTimeout(() => {
-      const what = sent ? 'no complete answer' : 'no connection'
-      fail('timeout', `${what} on port ${port} within ${formatDuration(timeoutMs)}`)
+      const what = sent ? 'no complete response' : 'no connection'
+      fail('timeout', `${what} on port ${port} within ${spell(timeoutMs)}`)
     }, timeoutMs)
     signal.addEventListener('abort', onAbort, { once: true })
     socket.on('connect', () => {
@@ -54,14 +60,17 @@ export class XorTransport implements Transport {
     socket.on('data', (chunk) => {
       received = Buffer.concat([received, chunk])
       const frame = readFrame(received, MAX_REPLY_BYTES)
-      if (frame.kind === 'oversized') fail('garbage', `port ${port} announces an answer of ${frame.announced} bytes`)
+      if (frame.kind === 'oversized')
+        fail('garbage', `port ${port} announced an oversized response of ${frame.announced} bytes`)
       if (frame.kind === 'complete') settle({ ok: true, text: frame.text, via: 'legacy-xor' })
     })
     socket.on('error', (error) => {
       const { cause, what } = socketFailure(error, port)
       fail(cause, what)
     })
-    socket.on('close', () => fail('disconnected', `the connection to port ${port} broke off before the answer`))
+    socket.on('close', () =>
+      fail('disconnected', `the connection to port ${port} closed before the response was complete`),
+    )
     return promise
   }
 }

@@ -142,7 +142,7 @@ async function loginStep<T>(
     return counts ? denial(answer) : unsupported(`a login that fails with error ${answer.error_code}`)
   }
   const value = shape.safeParse(answer?.result).data
-  return value === undefined ? unsupported(`an unknown answer to ${step}`) : { ok: true, value }
+  return value === undefined ? unsupported(`an unknown response to ${step}`) : { ok: true, value }
 }
 
 async function logIn(
@@ -188,7 +188,7 @@ async function logIn(
     return handshakeFailure('denied', 'it accepted the login, but cannot prove that it knows the password')
   }
   const id = sessionId || stok
-  if (!id) return unsupported('an unknown answer to pake_share')
+  if (!id) return unsupported('an unknown response to pake_share')
   const request = requester(endpoint, `/stok=${id}/ds`, proof.sharedKey, firstSeq)
   return { ok: true, value: { timeoutSeconds: DEFAULT_TIMEOUT_SECONDS, request } }
 }
@@ -217,7 +217,7 @@ function requester(endpoint: Endpoint, path: string, sharedKey: Buffer, firstSeq
     if (reply.status !== 200 || clear !== undefined) {
       return requestFailure(
         'session-lost',
-        `it answered ${clear?.error_code ?? reply.status} to a request in its session`,
+        `it returned error ${clear?.error_code ?? reply.status} for a request in an open session`,
       )
     }
     const text = decrypt(key, nonceOf(reply.body), reply.body.subarray(4))
