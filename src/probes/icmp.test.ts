@@ -175,7 +175,7 @@ describe('an fping that fails', () => {
   test('that may not be run', async () => {
     program('fping', '')
     chmodSync(join(dir, 'fping'), 0o644)
-    broken(await round(['127.0.0.2'], { env: onlyTools() }), /fping may not be run by this user/)
+    broken(await round(['127.0.0.2'], { env: onlyTools() }), /fping cannot be executed by this user/)
   })
 
   test('printing garbage', async () => {

@@ -207,7 +207,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'age of a session': {
     constants: ['src/accounts/sessions.ts SESSION_MS.password'],
-    tests: ['src/accounts/sessions.test.ts > a session by %s expires'],
+    tests: ['src/accounts/sessions.test.ts > a session opened by %s expires after its lifetime'],
   },
   'sessions of a user': {
     constants: ['src/store/accounts.ts MAX_SESSIONS_PER_USER'],
@@ -365,7 +365,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'netconsole lines per host and second': {
     constants: ['src/netconsole/host-lines.ts MAX_PER_SECOND'],
-    tests: ['src/netconsole/sink.test.ts > are bounded in rate'],
+    tests: ['src/netconsole/sink.test.ts > the line buffer drops lines above the rate limit'],
   },
   'entries of a list in the configuration, such as hosts': {
     constants: ['src/config/schema/configuration.ts MAX_ENTRIES'],
@@ -476,7 +476,9 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'output of a power command': {
     constants: ['src/power-devices/command/run.ts MAX_OUTPUT_BYTES'],
-    tests: ['src/power-devices/command/device.test.ts > more than 64 KiB of output is malformed, even if it starts with a valid status'],
+    tests: [
+      'src/power-devices/command/device.test.ts > more than 64 KiB of output is malformed, even if it starts with a valid status',
+    ],
   },
   'output of a fence agent': {
     constants: ['src/power-devices/fence/device.ts MAX_OUTPUT_BYTES'],

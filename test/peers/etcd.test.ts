@@ -117,7 +117,7 @@ describe.skipIf(reason)('the real etcd', () => {
     hung.signal('SIGSTOP')
     const endpoints = [hung.url.replace(/\d+$/, '1'), hung.url]
     expect(await all(storeAt('', { endpoints, timeoutMs: 1_000 }))).toMatchObject(
-      says(/:1: .*:23790: No answer within 1000 ms/),
+      says(/:1: .*:23790: No response within 1 s/),
     )
     const store = storeAt('', { endpoints: [...endpoints, etcd.url], timeoutMs: 1_000 })
     await expect.poll(() => all(store)).toEqual({})
@@ -189,7 +189,7 @@ describe.skipIf(reason)('the real etcd', () => {
 
 test.each([
   ['a web page', () => '<html>', /not etcd’s JSON gateway/],
-  ['an answer without its parts', () => '{"header":{}}', /lacks what was asked for/],
+  ['an answer without its parts', () => '{"header":{}}', /response from etcd is incomplete/],
   ['an answer without end', () => Buffer.alloc(MAX_ANSWER_BYTES + 1), /larger than/],
 ])('%s is not taken for an empty etcd', async (_, body, words) => {
   const server = createServer((_request, response) => response.end(body())).listen(0, '127.0.0.1')

@@ -151,7 +151,7 @@ describe.skipIf(reason)('a real upsd', () => {
   test('that has no UPS of this name', async () => {
     begin({ upsName: 'other' })
     expect(await until(({ hearing }) => hearing === 'unknown-ups')).toMatchObject({
-      sentence: `upsd at 127.0.0.1:${upsd.port} has no UPS of this name.`,
+      sentence: `upsd at 127.0.0.1:${upsd.port} has no UPS with this name.`,
     })
   })
 

@@ -45,5 +45,5 @@ test('a check that takes too long is given up and reported', async () => {
   onTestFinished(() => void vi.useRealTimers())
   const report = runCheck(SETTINGS, { updates: true }, new AbortController().signal)
   vi.advanceTimersByTime(MAX_CHECK_MS)
-  expect((await report).unread).toEqual([{ place: 'all files', why: expect.stringContaining('longer than 1800 s') }])
+  expect((await report).unread).toEqual([{ place: 'all files', why: expect.stringContaining('longer than 30 min') }])
 })

@@ -23,5 +23,5 @@ test('a forecast is given up when it takes too long, or when the watchdog stops'
   onTestFinished(() => void vi.useRealTimers())
   const planned = open().forecast()
   vi.advanceTimersByTime(MAX_FORECAST_MS)
-  expect(await planned).toEqual({ ok: false, sentence: expect.stringContaining('took longer than 60 s') })
+  expect(await planned).toEqual({ ok: false, sentence: expect.stringContaining('took longer than 1 min') })
 })

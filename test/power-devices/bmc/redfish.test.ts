@@ -86,7 +86,7 @@ test.for<[string, Partial<RedfishServer>, string, string]>([
     'a link to another server',
     { overrides: { Actions: { '#ComputerSystem.Reset': { target: `@${ADDRESS}:1/` } } } },
     'malformed-answer',
-    'its answer',
+    'the response is not valid',
   ],
 ])('%s is reported, and nothing is switched', async ([, traits, code, words]) => {
   const { turnOff, powers } = await open(traits)

@@ -63,7 +63,7 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
     process.nextTick(() => {
       clock.monoMs += 3_600_000
     })
-    expect(await turning).toMatchObject(failure('timeout', 'too old'))
+    expect(await turning).toMatchObject(failure('timeout', 'before its deadline'))
     expect(outletsOff()).toEqual([])
   })
 
