@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# The smallest useful setup: one host, its outlet, and a reference that sets a network fault apart from a dead host.
+# The smallest useful setup: one host, its outlet, and a reference that distinguishes a network fault from a dead host.
 # Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
 http: { listen: 127.0.0.1 }
 

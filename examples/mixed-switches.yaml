@@ -44,5 +44,5 @@ hosts:
   - name: pve4
     address: 192.168.1.108
     power: [{ device: pdu, outlet: 4 }]
-    # It stays off when its power returns.
+    # This host stays off when its power returns.
     wakeOnLan: { mac: "bc:24:11:00:00:04", broadcast: 192.168.1.255 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# The lab for which the watchdog was made: four Proxmox nodes and a NAS on a six-outlet Kasa HS300.
-mode: dry-run   # see what it would do first; then: act
+# A home lab with four Proxmox nodes and a NAS on a six-outlet Kasa HS300.
+mode: dry-run   # check what it would do first, then change this to act
 
 rounds:
   interval: 30s
@@ -28,7 +28,7 @@ powerDevices:
       - { outlet: 1, label: pve2 }
       - { outlet: 2, label: pve3 }
       - { outlet: 3, label: unused }
-      # Storage for all nodes: by hand only, and only with --protected.
+      # The NAS serves all nodes, so it can only be switched manually, with --protected.
       - { outlet: 4, label: NAS, protected: true, maxWatts: 150 }
       - { outlet: 5, label: pve4 }
 
@@ -50,7 +50,7 @@ hosts:
     cluster: home
     power: [{ device: strip, outlet: 5 }]
 
-  # Without `power` it is watched and never cycled.
+  # A host without `power` is monitored but never power-cycled.
   - name: nas
     address: 192.168.30.10
     cluster: storage

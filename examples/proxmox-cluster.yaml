@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# Three Proxmox nodes on one strip, their API read from every node's point of view, two channels, one heartbeat.
+# Three Proxmox nodes on one strip, with the API of every node monitored, two channels and one heartbeat.
 mode: dry-run
 
 # Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
@@ -15,7 +15,7 @@ powerDevices:
     username: me@example.com
     password: { file: /etc/proxmox-watchdog/kasa-password }
 
-# proxmox-watchdog proxmox role prints how to make the token; proxmox check says what it lacks.
+# `proxmox-watchdog proxmox role` prints the commands that create the token; `proxmox check` lists missing privileges.
 proxmox:
   - cluster: home
     token: { id: "watchdog@pve!watchdog", secret: { file: /etc/proxmox-watchdog/pve-token } }
@@ -26,7 +26,7 @@ proxmox:
       - { node: pve3, url: "https://192.168.1.107:8006" }
 # Guests that did not start with their node are started again.
 guests: { startMissed: true }
-# The last kernel messages before a crash; docs/reboots.md says how a node sends them.
+# Receive the last kernel messages before a crash. docs/reboots.md explains how to set up the nodes.
 netconsole: { port: 6666 }
 
 channels:

@@ -30,7 +30,7 @@ powerDevices:
       snmp_auth_prot: SHA
       username: watchdog
       password: { env: PDU_PASSWORD }
-      # With SNMP v1 instead, which sends it unencrypted, `ip` and a community that may write are enough:
+      # SNMP v1 needs only `ip` and a write community, but sends the community unencrypted:
       # community: { env: PDU_COMMUNITY }
 
 hosts:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# A server with two power supplies on two strips, and its BMC as fallback where a strip does not answer.
+# A server with two power supplies on two strips, with its BMC as a fallback if a strip does not respond.
 mode: dry-run
 
 # Reachable from this machine only; use 0.0.0.0 if Prometheus runs elsewhere.
@@ -36,9 +36,9 @@ hosts:
       - icmp
       - https: { port: 8006 }
       - tcp: { port: 22, banner: SSH-2.0- }
-    # Both together: off, verified, then both on again.
+    # Both outlets are turned off and verified before either is turned on again.
     power:
       - { device: strip-a, outlet: 0 }
       - { device: strip-b, outlet: 0 }
     fallback: [{ device: bmc1 }]
-    bootGrace: 15m   # much memory, slow POST
+    bootGrace: 15m   # POST is slow with this much memory

@@ -55,7 +55,7 @@ it('an expiry that is not a duration adds no token', async () => {
   expect(readFileSync(file).equals(RELEASED)).toBe(true)
 })
 
-it('a backup names what it leaves out', async () => {
+it('state backup lists the files that it does not include', async () => {
   const backup = async () => (await ask('state', 'backup', join(served.directory, 'copy'))).err
   const first = await backup()
   for (const words of ['configuration file', 'secrets, SSH keys', file]) expect(first).toContain(words)

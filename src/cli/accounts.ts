@@ -94,9 +94,11 @@ async function inDirectory(cli: Cli, act: (directory: string) => StoreResult | P
   return fail(cli, { exit: 'noPermission', sentence: `${done.sentence} Use sudo, or the user of the watchdog.` })
 }
 
-/** Never an argument, which the shell's history and the list of processes would show. */
+/**
+ * Prompts for a password or reads it from standard input. An argument would appear in the shell history and in `ps`.
+ */
 async function newPassword(directory: string, name: string): Promise<StoreResult<{ password: string }>> {
-  // Nobody should type a password twice only to learn that sudo was missing.
+  // Check permissions first, so that the user does not type a password twice and then learn that sudo is needed.
   const readable = manage.listAccounts(directory, 'user')
   if (!readable.ok) return readable
   if (process.stdin.isTTY !== true) return pipedPassword()
@@ -110,7 +112,7 @@ async function pipedPassword(): Promise<StoreResult<{ password: string }>> {
   let bytes = Buffer.alloc(0)
   for await (const chunk of process.stdin) {
     bytes = Buffer.concat([bytes, chunk])
-    // Too long in any encoding: the rest need not be read.
+    // Stop reading once the input is too long in any encoding.
     if (bytes.length > 4 * manage.MAX_PASSWORD_LENGTH) break
   }
   const password = decodeText(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')

@@ -17,7 +17,7 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }))
 const check = (...args: string[]) => run(['alertmanager', 'check', ...args])
 
 describe('alertmanager check', () => {
-  it('ends with 0 where nothing is lost, with 1 where something is, with 78 where it cannot be read', async () => {
+  it('alertmanager check exits with 0 if no alert is lost, 1 if one is, and 78 if the file cannot be read', async () => {
     const clean = await check(join(GOLDEN, 'clean.yml'))
     expect(clean).toMatchObject({ code: 0, err: '', out: expect.stringContaining('clean.yml: no problems found\n') })
     expect(clean.out).not.toContain('To paste')
@@ -34,7 +34,7 @@ describe('alertmanager check', () => {
     expect((await check(join(GOLDEN, 'none.yml'))).err).toContain('cannot be read (ENOENT)')
   })
 
-  it('reads the text that Alertmanager reads, however it was saved', () => {
+  it('alertmanager check accepts the same file encodings as Alertmanager', () => {
     const text = 'route: { receiver: a }\nreceivers: [{ name: a }]\n'
     const isRead = (bytes: Uint8Array) => {
       const decoded = textOfBytes(bytes)
@@ -50,12 +50,12 @@ describe('alertmanager check', () => {
     expect(isRead(Buffer.from(`${text}# \x07`))).toBe(false)
   })
 
-  it('reads standard input', async () => {
+  it('alertmanager check reads standard input', async () => {
     const command = new CommandLine(['alertmanager', 'check', '-'])
     expect(await command.ended).toMatchObject({ code: 78, err: 'standard input is empty.\n' })
   })
 
-  it('shows everything to programs', async () => {
+  it('alertmanager check --json prints the whole report', async () => {
     const { code, out } = await check(join(GOLDEN, 'watchdog-slow.yml'), '--json')
     expect(code).toBe(0)
     expect(JSON.parse(out)).toMatchObject({
@@ -71,7 +71,7 @@ describe('alertmanager check', () => {
     })
   })
 
-  it('prints the receiver for the relays that are named', async () => {
+  it('alertmanager check prints a receiver for the given relays', async () => {
     const relays = ['--relay-a', 'http://10.0.0.7:8000', '--relay-b', 'http://192.0.2.9:8000/']
     const { code, out } = await check(join(GOLDEN, 'clean.yml'), ...relays)
     expect(code).toBe(0)
@@ -80,7 +80,7 @@ describe('alertmanager check', () => {
     expect(await check(join(GOLDEN, 'clean.yml'), '--relay-a', '10.0.0.7')).toMatchObject({ code: 64, out: '' })
   })
 
-  it('asks the addresses only where that is wanted', async () => {
+  it('alertmanager check contacts the webhooks only with --probe', async () => {
     let asked = 0
     let status = 308
     const server = createServer((_, outgoing) => {
@@ -92,7 +92,7 @@ describe('alertmanager check', () => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/hooks/alertmanager`
     writeFileSync(file, `route: { receiver: r }\nreceivers:\n  - name: r\n    webhook_configs: [{ url: '${url}' }]\n`)
     expect([(await check(file)).code, asked]).toEqual([0, 0])
-    // After this one the alerts get there, after the next one they do not.
+    // Alerts survive the first redirect, but not the second.
     const kept = await check(file, '--probe')
     expect([kept.code, asked]).toEqual([0, 1])
     expect(kept.out).toContain('note url-redirects')

@@ -20,7 +20,7 @@ const ask = (...args: string[]) => run(['alerts', ...args, '--state-directory', 
 const json = async (...args: string[]) => JSON.parse((await ask(...args, '--json')).out)
 
 describe('alerts', () => {
-  it('list shows those that fire, and with --all the others', async () => {
+  it('alerts list shows firing alerts, and with --all also resolved ones', async () => {
     const firing = await ask('list')
     expect([firing.code, firing.err]).toEqual([0, ''])
     expect(firing.out).toMatch(/^ID +SEVERITY +STATE/)
@@ -34,14 +34,14 @@ describe('alerts', () => {
     expect((await ask('list', '--all')).out).toBe('No alerts have been recorded.\n')
   })
 
-  it('show prints one alert, or says that it does not exist', async () => {
+  it('alerts show prints one alert, or reports that it does not exist', async () => {
     const { code, out } = await ask('show', '11')
     expect([code, out]).toEqual([0, expect.stringMatching(/^11 {2}HostDown: pve2 is down\n/)])
     expect(alertReport.parse(await json('show', '11')).inhibits).toBe(1)
     expect(await ask('show', '99')).toEqual({ code: 1, out: '', err: 'There is no alert 99.\n' })
   })
 
-  it('silences and dead show what there is', async () => {
+  it('alerts silences and alerts dead list the silences and dead letters', async () => {
     expect((await ask('silences')).out).toContain('host=nas')
     expect(silences.parse(await json('silences')).silences).toHaveLength(2)
     alerting.silenced = []
@@ -80,14 +80,14 @@ describe('alerts', () => {
       ['replay', '--all'],
       ['replay', {}, 'cli:anna'],
     ],
-  ])('%j', async (args, asked) => {
+  ])('alerts %j sends the matching request', async (args, asked) => {
     const { code, out, err } = await ask(...args)
     expect([code, err]).toEqual([0, ''])
     expect(out).toBe(args[0] === 'silence' ? 'Done. `alerts unsilence 7` ends it.\n' : 'Done.\n')
     expect(alerting.asked).toEqual([asked])
   })
 
-  it('shows a refusal on standard error, without what a terminal would take as a command', async () => {
+  it('alerts prints a refusal on standard error, with escape sequences neutralized', async () => {
     alerting.answer = { ok: false, code: 'unknown', sentence: 'No alert \u001b[2J there.' }
     expect(await ask('ack', '11')).toEqual({ code: 1, out: '', err: 'Refused: No alert \\u001b[2J there.\n' })
   })
@@ -107,7 +107,7 @@ describe('alerts', () => {
     ['replay', 'x'],
     ['list', '--limit', '0'],
     ['nonsense'],
-  ])('does nothing for %s %s %s %s', async (...args) => {
+  ])('alerts %s %s %s %s sends no request', async (...args) => {
     expect(await ask(...args.filter((arg) => arg !== undefined))).toMatchObject({
       code: 64,
       out: '',
@@ -116,7 +116,7 @@ describe('alerts', () => {
     expect(alerting.asked).toEqual([])
   })
 
-  it('drill prints each leg with its latency and proof, and fails where one does', async () => {
+  it('alerts drill prints the latency and proof of each channel, and fails if one fails', async () => {
     const { code, out } = await ask('drill')
     expect(code).toBe(1)
     expect(out).toMatch(/phone +ok +812 ms +read back/)
@@ -128,7 +128,7 @@ describe('alerts', () => {
     expect(alerting.asked.at(-1)).toEqual(['drill', 'phone'])
   })
 
-  it('test sends through each channel or one', async () => {
+  it('alerts test sends through all channels or the given one', async () => {
     expect(await ask('test')).toMatchObject({ code: 1, out: expect.stringContaining('1 of 3 failed.') })
     alerting.legs = LEGS.slice(0, 2)
     expect(await ask('test', '--channel', 'chat')).toMatchObject({
@@ -142,7 +142,7 @@ describe('alerts', () => {
     })
   })
 
-  it('without an alert path says so', async () => {
+  it('the alerts commands exit with 69 if alerting is unavailable', async () => {
     served.daemon.alerting = undefined
     for (const args of [
       ['list'],

@@ -115,7 +115,7 @@ export async function replay(
   return printAnswer(cli, await found.client.call('replay', { body }))
 }
 
-/** What the watchdog said may hold words of others, such as the name of an alert. */
+/** Prints the watchdog's response. It is sanitized because it may contain untrusted text, such as an alert name. */
 function printAnswer(cli: Cli, reply: Reply<Answer>, more = ''): Exit {
   if (!reply.ok) return fail(cli, reply)
   if (!reply.value.ok) return fail(cli, { exit: 'no', sentence: `Refused: ${tame(reply.value.sentence)}` })
@@ -125,7 +125,9 @@ function printAnswer(cli: Cli, reply: Reply<Answer>, more = ''): Exit {
 
 type Options = { readonly channel?: string; readonly json?: boolean }
 
-/** A leg through Alertmanager waits for its group, and a slow channel for its turn. */
+/**
+ * The timeout is long because Alertmanager waits for its group interval and rate-limited channels queue their messages.
+ */
 const PATIENCE_MS = 15 * 60_000
 
 export async function testChannels(cli: Cli, options: Options): Promise<Exit> {

@@ -8,7 +8,9 @@ const MAX_MS = 366 * 86_400_000
 
 type Parsed = Result<{ ms: number }, Failure<{ exit: Exit }>>
 
-/** `2h` of an option as milliseconds. Asked for within the action: reading durations brings zod, which takes its time. */
+/**
+ * Parses a duration option such as `2h` into milliseconds. The parser is imported lazily because zod is slow to load.
+ */
 export async function durationOf(option: string, text: string): Promise<Parsed> {
   const { parseDuration } = await import('../config/values.ts')
   const ms = parseDuration(text)
@@ -17,7 +19,7 @@ export async function durationOf(option: string, text: string): Promise<Parsed> 
   return { ok: false, exit: 'usage', sentence }
 }
 
-/** For commander: a whole number from `min` to `max`. */
+/** Returns a commander parser for a whole number from `min` to `max`. */
 export function numberArgument(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
@@ -26,12 +28,12 @@ export function numberArgument(min: number, max: number): (text: string) => numb
   }
 }
 
-/** For commander: an option that may be repeated. */
+/** Collects the values of a repeatable commander option. */
 export function collect(text: string, before: readonly string[] = []): string[] {
   return [...before, text]
 }
 
-/** The calendar of whoever types the command: the time zone of this machine, or TZ. */
+/** The calendar in this machine's time zone, or in the one that TZ names. */
 export const localCalendar: Calendar = {
   civil(wallMs) {
     const date = new Date(wallMs)
@@ -50,8 +52,8 @@ export const localCalendar: Calendar = {
 }
 
 /**
- * What a group does without a word after it: `outlets` is `outlets list`. commander would take a misspelt command for one
- * argument too many of the default.
+ * Makes the default subcommand of a group (such as `outlets list`) report an extra word as an unknown command.
+ * Otherwise commander would report a misspelled subcommand as "too many arguments".
  */
 export function refuseWords(group: Command, byDefault: Command): Command {
   return byDefault.allowExcessArguments().hook('preAction', ({ args }) => {

@@ -1,12 +1,12 @@
 import { createInterface } from 'node:readline'
 import { visible } from '../core/visible.ts'
 
-/** True only for a clear yes. */
+/** Asks a yes/no question, and returns true only for an explicit yes. */
 export async function askYes(question: string): Promise<boolean> {
   return /^(y|yes)$/i.test(await askLine(`${question} [y/N]`))
 }
 
-/** Asks on standard error, so that the answer to a command stays clean. Empty where the person gives up. */
+/** Prompts on standard error to keep standard output clean. Returns an empty string if the user cancels. */
 export function askLine(question: string): Promise<string> {
   const lines = createInterface({ input: process.stdin, output: process.stderr })
   return new Promise((resolve) => {
@@ -19,10 +19,10 @@ export function askLine(question: string): Promise<string> {
   })
 }
 
-/** Asks without showing what is typed; undefined where the person gives up (Ctrl-C, Ctrl-D). */
+/** Prompts without echoing the input. Returns undefined if the user cancels with Ctrl-C or Ctrl-D. */
 export function askSecret(question: string): Promise<string | undefined> {
   const { stdin, stderr } = process
-  // First of all: whoever types as soon as they are asked must not see it.
+  // Turn off echo before prompting, so that input typed immediately is not shown.
   stdin.setRawMode(true)
   stderr.write(`${visible(question)}: `)
   stdin.setEncoding('utf8')

@@ -4,8 +4,8 @@ import type { Cli } from './cli.ts'
 import type { CliFailure } from './client.ts'
 
 /**
- * The lab of this user that is meant: the one that runs, or that of `--lab`. What another user put in the place of one is
- * reported and not talked to: whoever made it could otherwise keep us from the real watchdog.
+ * Selects one of this user's running labs, either the first or the one given by `--lab`. A lab directory created by
+ * another user is reported but never contacted, because it could impersonate the real watchdog.
  */
 export async function chosenLab(
   cli: Cli,

@@ -17,13 +17,13 @@ export type Reply<T> = Result<{ value: T }, CliFailure>
 type AnswerOf<Name extends RouteName> = z.output<(typeof ROUTES)[Name]['answer']>
 
 export type CallOptions = {
-  /** For the `:host` of a path. */
+  /** Replaces `:host` in the route's path. */
   readonly host?: string
-  /** For the `:cluster` of a path. */
+  /** Replaces `:cluster` in the route's path. */
   readonly cluster?: string
-  /** For the `:node` of a path. */
+  /** Replaces `:node` in the route's path. */
   readonly node?: string
-  /** For the `:id` of a path. */
+  /** Replaces `:id` in the route's path. */
   readonly id?: number
   readonly query?: Readonly<Record<string, string | number | undefined>>
   readonly body?: unknown
@@ -33,7 +33,7 @@ export type CallOptions = {
 const TIMEOUT_MS = 15_000
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024
 
-/** Speaks to the watchdog over its control socket. Expected failures are values with a sentence. */
+/** A client for the watchdog's control socket. Expected failures are returned as values with a message. */
 export class Client {
   readonly path: string
 
@@ -89,13 +89,16 @@ export function addressOf(path: string, { host, cluster, node, id, query = {} }:
   return given.length === 0 ? address : `${address}?${new URLSearchParams(given as [string, string][])}`
 }
 
-/** The client of a command, or why there is none. Without `withLab` a lab that happens to run is no answer. */
+/**
+ * Returns a client for the watchdog that the command refers to. If `withLab` is false, it never falls back to a running
+ * lab.
+ */
 export async function clientOf(cli: Cli, withLab = true): Promise<Result<{ client: Client }, CliFailure>> {
   const found = await stateDirectory(cli, withLab)
   return found.ok ? { ok: true, client: new Client(join(found.directory, SOCKET_NAME)) } : found
 }
 
-/** Why nobody was reached on the control socket, in words for whoever typed the command. */
+/** Turns a connection error on the control socket into a message for the user. */
 export function notReached(path: string, error: { code?: string; message: string }): CliFailure {
   switch (error.code) {
     case 'ENOENT':
@@ -138,9 +141,10 @@ export function notReached(path: string, error: { code?: string; message: string
 type StateDirectory = Result<{ directory: string }, CliFailure>
 
 /**
- * Where the watchdog keeps its state: `--state-directory`, else what the configuration says (`--config`, or the usual
- * file), else STATE_DIRECTORY, else the default; where nothing is there, that of a running lab of this user, if that will
- * do. A usual file that cannot be read is passed over; a named one is not.
+ * Finds the watchdog's state directory. It tries `--state-directory`, the configuration file, STATE_DIRECTORY and the
+ * default path, in that order. If no watchdog is there and `withLab` is set, it falls back to this user's running lab.
+ *
+ * An unreadable configuration file is an error only if it was named explicitly.
  */
 export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDirectory> {
   const { stateDirectory: given, config, lab } = cli.globals()
@@ -156,7 +160,7 @@ export async function stateDirectory(cli: Cli, withLab = true): Promise<StateDir
       return { ok: false, exit: 'configuration', sentence: read.sentence }
     }
   }
-  // systemd may name several, with colons between them; ours is the first.
+  // systemd may pass a colon-separated list. The first entry is used.
   const fromSystemd = cli.env.STATE_DIRECTORY?.split(':')[0]
   if (fromSystemd) return { ok: true, directory: resolve(fromSystemd) }
   if (located.how !== 'none' || existsSync(join(USUAL_STATE_DIRECTORY, SOCKET_NAME))) {
@@ -173,7 +177,7 @@ async function ofLab(cli: Cli): Promise<StateDirectory> {
   return found.ok ? { ok: true, directory: found.paths.state } : found
 }
 
-/** Only this one key is read: a file that is wrong elsewhere still says where the running watchdog is. */
+/** Reads only `stateDirectory` from the file, so that errors elsewhere in it do not prevent reaching the watchdog. */
 async function fromFile(file: string): Promise<{ directory: string | undefined } | { sentence: string }> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../config/saved-text.ts')
@@ -184,11 +188,11 @@ async function fromFile(file: string): Promise<{ directory: string | undefined }
     const reason = (error as NodeJS.ErrnoException).code ?? 'unknown'
     return { sentence: `The configuration ${file} cannot be read (${reason}).` }
   }
-  // Reading YAML costs more than all the rest of a short command, and most files do not mention the key.
+  // Loading the YAML parser takes longer than the rest of a short command, and most files do not set the key.
   if (!text.includes('stateDirectory')) return { directory: undefined }
   const { parseDocument } = await import('yaml')
   const written = parseDocument(text)
-  // As the watchdog reads it: what is not YAML, as it looks.
+  // Like the watchdog, retry with normalized text if the file is not valid YAML.
   const { asSeen } = await import('../config/slips/as-seen.ts')
   const value = (written.errors.length === 0 ? written : parseDocument(asSeen(text))).get('stateDirectory')
   return { directory: typeof value === 'string' && value !== '' ? resolve(dirname(file), value) : undefined }

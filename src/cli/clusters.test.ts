@@ -14,7 +14,7 @@ afterAll(() => served.close())
 beforeEach(() => {
   cluster = new FakeCluster(healthyViews())
   served.daemon.watched = [cluster]
-  // The commands go by the real clock.
+  // The commands use the real clock.
   served.daemon.clock = { ...served.daemon.clock, wallMs: Date.now() }
 })
 
@@ -22,7 +22,7 @@ const command = (args: readonly string[], env: Readonly<Record<string, string>> 
   run(['--state-directory', served.directory, ...args], env)
 
 describe('cluster', () => {
-  it('shows each cluster, or the one that is named', async () => {
+  it('cluster shows every cluster, or the named one', async () => {
     served.daemon.watched = [cluster, new FakeCluster({ ...healthyViews(), cluster: 'attic', ownName: 'attic' })]
     const both = await command(['cluster'])
     expect(both).toMatchObject({ code: 0, err: '' })
@@ -31,13 +31,13 @@ describe('cluster', () => {
     expect((await command(['cluster', 'ATTIC'])).out).not.toContain('Cluster home')
   })
 
-  it('is JSON for programs', async () => {
+  it('cluster --json prints JSON', async () => {
     cluster.known = cutOffViews()
     const { clusters } = JSON.parse((await command(['cluster', 'lab', '--json'])).out)
     expect(clusters[0]).toMatchObject({ name: 'home', viewsAgree: false })
   })
 
-  it('says which there are, or that there is none', async () => {
+  it('cluster lists the known clusters for an unknown name, or reports that there are none', async () => {
     expect(await command(['cluster', 'cellar'])).toMatchObject({
       code: 64,
       err: 'No Proxmox cluster called cellar is configured. There is home.\n',
@@ -58,14 +58,14 @@ describe('guests', () => {
     ],
     [['--tag', 'prod'], ['100']],
     [['--down'], []],
-  ])('%j', async (options, expected) => {
+  ])('guests %j lists the matching guests', async (options, expected) => {
     const { out, code } = await command(['guests', ...options])
     expect(code).toBe(0)
     expect([...out.matchAll(/^qemu\/(\d+)/gm)].map((match) => match[1])).toEqual(expected)
     if (expected.length === 0) expect(out).toBe('No guest matches.\n')
   })
 
-  it('is JSON for programs', async () => {
+  it('guests --json prints JSON', async () => {
     const { clusters } = JSON.parse((await command(['guests', '--json', '--tag', 'web'])).out)
     expect(clusters[0].guests).toEqual([expect.objectContaining({ id: 'qemu/100', node: 'pve1', running: true })])
   })
@@ -80,7 +80,7 @@ describe('history', () => {
     cluster.past = () => ({ ok: true, value: hour })
   })
 
-  it('draws the last hour of the cluster', async () => {
+  it('history charts the last hour of the cluster by default', async () => {
     const { out, err, code } = await command(['history', 'cpu'], { LANG: 'C.UTF-8' })
     expect({ err, code }).toEqual({ err: '', code: 0 })
     expect(out).toMatch(/^CPU of cluster home \(3 nodes\), weighted by cores\n/)
@@ -89,7 +89,7 @@ describe('history', () => {
     expect(out.replaceAll(/\n +/g, ' ')).toContain('each point is the average of 1m (Proxmox timeframe: hour)')
   })
 
-  it('uses plain characters where the locale has no others, or on request', async () => {
+  it('history draws in ASCII on request, or if the locale is not UTF-8', async () => {
     for (const ended of [
       await command(['history', 'cpu', 'pve1'], { LANG: 'C' }),
       await command(['history', 'cpu', 'pve1', '--ascii'], { LANG: 'C.UTF-8' }),
@@ -100,7 +100,7 @@ describe('history', () => {
     }
   })
 
-  it('asks for the data that reach back to the time in words', async () => {
+  it('history requests data that reaches back to a time given in words', async () => {
     await command(['history', 'load', 'PVE2', '--at', '2d', '--max'])
     await command(['history', 'load', 'pve2', '--at', '-20m'])
     await command(['history', 'load', 'pve2', '--from', '3 weeks ago', '--to', 'yesterday'])
@@ -111,7 +111,7 @@ describe('history', () => {
     ])
   })
 
-  it('lists what there is', async () => {
+  it('history without arguments lists the metrics', async () => {
     const { out, code } = await command(['history'])
     expect([code, out.split('\n').map((line) => line.split(' ')[0])]).toEqual([
       0,
@@ -119,7 +119,7 @@ describe('history', () => {
     ])
   })
 
-  it('is JSON for programs', async () => {
+  it('history --json prints JSON', async () => {
     const answer = JSON.parse((await command(['history', 'cpu', 'pve1', '--json'])).out)
     expect(answer).toMatchObject({ target: 'node/pve1', metric: 'cpu', resolutionS: 60 })
   })
@@ -136,7 +136,7 @@ describe('history', () => {
     expect(ended.err).toMatch(sentence)
   })
 
-  it('says what the watchdog says', async () => {
+  it('history prints the error of the watchdog for an unknown target', async () => {
     const ended = await command(['history', 'cpu', 'pve9'])
     expect(ended).toMatchObject({ code: 1, err: 'Cluster home has no node, guest or storage called pve9.\n' })
   })

@@ -27,8 +27,8 @@ beforeEach(() => {
 
 const ask = (...args: string[]) => run([...args, '--state-directory', served.directory])
 
-describe('reading', () => {
-  it('status as a table and as JSON', async () => {
+describe('commands that read', () => {
+  it('status prints a table, or JSON with --json', async () => {
     const { code, out, err } = await ask('status')
     expect([code, err]).toEqual([0, ''])
     expect(out).toContain('Power cycle of pve2 by recovery')
@@ -37,13 +37,13 @@ describe('reading', () => {
     expect(status.parse(JSON.parse(json.out)).operations[0]?.id).toBe('plan-9')
   })
 
-  it('explain, also for a host that is not there', async () => {
+  it('explain describes a host, and reports an unknown one', async () => {
     expect((await ask('explain', 'PVE2')).out).toMatch(/^pve2 has been down for /)
     expect(hostReport.parse(JSON.parse((await ask('explain', 'pve2', '--json')).out)).host.name).toBe('pve2')
     expect(await ask('explain', 'pve9')).toEqual({ code: 1, out: '', err: 'No host called pve9 is watched.\n' })
   })
 
-  it('events with their filters', async () => {
+  it('events applies its filters', async () => {
     daemon.history.length = 0
     daemon.report('host-down', 'pve2 is dead.', { host: 'pve2' })
     daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
@@ -60,12 +60,12 @@ describe('reading', () => {
     expect(await ask('events', '--limit', '0')).toMatchObject({ code: 64, out: '' })
   })
 
-  it('outlets', async () => {
+  it('outlets list prints a table, or JSON with --json', async () => {
     expect((await ask('outlets', 'list')).out).toContain('strip/4        nas    Plug 5  on     38.0 W')
     expect(outlets.parse(JSON.parse((await ask('outlets', 'list', '--json')).out)).outlets).toHaveLength(6)
   })
 
-  it('health, with a matching exit code', async () => {
+  it('health exits with 0 only if the watchdog is healthy', async () => {
     expect(await ask('health')).toMatchObject({ code: 0, out: expect.stringMatching(/^Healthy: 120 rounds/) })
     daemon.wrong = { live: false, ready: false, reasons: ['The state cannot be written.'] }
     expect(await ask('health')).toMatchObject({ code: 1, out: expect.stringContaining('The state cannot be written.') })
@@ -73,7 +73,7 @@ describe('reading', () => {
     daemon.wrong = {}
   })
 
-  it('uninstall-check, with a matching exit code', async () => {
+  it('uninstall-check exits with 1 while an outlet is off, and with 0 otherwise', async () => {
     const cut = await ask('uninstall-check')
     expect(cut.code).toBe(1)
     expect(cut.out).toContain('Outlet strip/1 is off, and the watchdog has yet to turn it on.')
@@ -82,7 +82,7 @@ describe('reading', () => {
   })
 })
 
-describe('ordering', () => {
+describe('commands that send a request', () => {
   it.each([
     [['pause'], { order: 'pause', target: '*', reason: 'by hand' }],
     [
@@ -98,13 +98,13 @@ describe('ordering', () => {
     ],
     [['maintenance', 'PVE1', '--end'], { order: 'maintenance-end', host: 'pve1' }],
     [['devices', 'accept', 'strip', '--yes'], { order: 'accept-device', device: 'strip' }],
-  ])('%j', async (args, order) => {
+  ])('the command %j sends the matching request', async (args, order) => {
     const { code, out } = await ask(...args)
     expect([code, out]).toEqual([0, 'Recorded.\n'])
     expect(daemon.orders).toEqual([{ by: 'cli:anna', ...order }])
   })
 
-  it('shows a refusal on standard error', async () => {
+  it('a refused request is reported on standard error', async () => {
     daemon.answer = () => ({ ok: false, code: 'unknown-host', sentence: 'There is no host pve9.' })
     expect(await ask('pause', 'pve9')).toEqual({ code: 1, out: '', err: 'Refused: There is no host pve9.\n' })
   })
@@ -120,12 +120,12 @@ describe('ordering', () => {
     [['nonsense']],
     [['status', '--nonsense']],
     [['explain']],
-  ])('does nothing for %j', async (args) => {
+  ])('the invalid command %j sends no request', async (args) => {
     expect(await ask(...args)).toMatchObject({ code: 64, out: '', err: expect.stringMatching(/\S/) })
     expect(daemon.orders).toEqual([])
   })
 
-  it('reloads, backs up and exports', async () => {
+  it('config reload, state backup and state export reach the watchdog', async () => {
     expect(await ask('config', 'reload')).toMatchObject({ code: 78, err: expect.stringContaining('intervall') })
     const file = join(served.directory, 'copy.db')
     expect(await ask('state', 'backup', file)).toMatchObject({ code: 0, out: `The state was copied to ${file}.\n` })
@@ -149,11 +149,14 @@ describe('without a watchdog', () => {
   afterAll(() => rmSync(directory, { recursive: true, force: true }))
   const alone = (...args: string[]) => run([...args, '--state-directory', directory])
 
-  it.each([['status'], ['events'], ['health'], ['resume'], ['uninstall-check']])('%s says so', async (...args) => {
-    expect(await alone(...args)).toMatchObject({ code: 69, out: '', err: expect.stringContaining('No watchdog') })
-  })
+  it.each([['status'], ['events'], ['health'], ['resume'], ['uninstall-check']])(
+    '%s reports that no watchdog is running',
+    async (...args) => {
+      expect(await alone(...args)).toMatchObject({ code: 69, out: '', err: expect.stringContaining('No watchdog') })
+    },
+  )
 
-  it('finds the state where the configuration or the environment says', async () => {
+  it('a command finds the state directory from the configuration or the environment', async () => {
     const file = join(directory, 'watchdog.yaml')
     writeFileSync(file, 'mode: act\nstateDirectory: somewhere\n')
     const words = async (args: string[], env = {}) => (await run(args, env)).err
@@ -163,7 +166,7 @@ describe('without a watchdog', () => {
     expect(await words(['status', '--config', '/nowhere.yaml'])).toContain('/nowhere.yaml cannot be read (ENOENT)')
   })
 
-  it('says when what answers is not a watchdog, hangs or breaks off', async () => {
+  it('a command reports a server that is not a watchdog, hangs or disconnects', async () => {
     const cases = [
       ['strange', 76, (path: string) => createServer((_, answer) => answer.end('<html>')).listen(path)],
       ['other', 76, (path: string) => createServer((_, answer) => answer.end('{"live":1}')).listen(path)],

@@ -18,13 +18,13 @@ const ASKING_MS = 20_000
 
 export type Compared = {
   readonly doubts: readonly { readonly code: string; readonly sentence: string; readonly remedy: string }[]
-  /** Devices of which nothing is known, each with the reason. */
+  /** One message for each device that could not be compared, with the reason. */
   readonly unheard: readonly string[]
 }
 
 /**
- * What the power devices call their outlets, beside what is configured. They are asked only where that is wanted: else
- * it is as the watchdog on this state has heard it, and nothing leaves for any device.
+ * Compares the outlet names reported by the power devices with the configuration. Devices are contacted only if
+ * `asksDevices` is set. Otherwise the names come from the watchdog's state.
  */
 export async function compareOutlets(configuration: Configuration, asksDevices: boolean): Promise<Compared> {
   const policy = toPolicy(configuration)
@@ -61,7 +61,7 @@ function notAsked({ name }: PowerDeviceConfiguration): string {
   return `The outlets of ${name} have not been compared with the device yet: run \`config check --devices\`. Kasa and Shelly outlets count from 0.`
 }
 
-/** From the watchdog that runs on this state, or from what it left there; nothing where neither can be read. */
+/** Returns the pins and hosts from the running watchdog or its stored state. Both are empty if neither can be read. */
 async function heardBefore(directory: string): Promise<Pick<OutletFacts, 'pins' | 'hosts'>> {
   const reply = await new Client(join(directory, SOCKET_NAME)).call('export')
   const exported = reply.ok ? parseSituation(reply.value) : undefined
@@ -72,7 +72,10 @@ async function heardBefore(directory: string): Promise<Pick<OutletFacts, 'pins' 
   return loaded?.ok === true ? loaded.snapshot : { pins: {}, hosts: {} }
 }
 
-/** Returns the device's answer as the watchdog would pin it and its outlets, or the reason why there is no answer. */
+/**
+ * Queries a device, and returns its identity as a pin together with its outlets. On failure it returns the error
+ * message.
+ */
 async function ask(configuration: PowerDeviceConfiguration, feeding: readonly string[]) {
   const device = await create(configuration)
   const found = await device.identify(AbortSignal.timeout(ASKING_MS))

@@ -2,7 +2,7 @@ import type { Failure, Result } from '../core/result.ts'
 import type { Cli } from './cli.ts'
 import type { Exit } from './exit-codes.ts'
 
-/** Says what will happen and asks; where nobody can be asked, `--yes` must have been given. */
+/** Prints what will happen and asks for confirmation. Without a terminal, `--yes` is required. */
 export async function confirm(cli: Cli, what: string, yes: boolean): Promise<Result<unknown, Failure<{ exit: Exit }>>> {
   cli.terminal.err(what)
   if (yes) return { ok: true }

@@ -32,7 +32,7 @@ const DEFAULT_DRIVER = 'kasa'
 
 const usage = (sentence: string): CliFailure => ({ ok: false, exit: 'usage', sentence })
 
-/** The driver of `--driver`, with its setup loaded. */
+/** Returns the driver that `--driver` names, with its setup module loaded. */
 export async function kindOf(name: string): Promise<Result<Kind, CliFailure>> {
   const drivers = Object.values(REGISTRIES.drivers)
   const driver = drivers.find((each) => each.driver === name)
@@ -42,7 +42,7 @@ export async function kindOf(name: string): Promise<Result<Kind, CliFailure>> {
   return usage(`--driver ${name}: one of ${known.join(', ')} is expected.`)
 }
 
-/** Asks one device what it is. Its secret comes from the driver's variable, or is prompted for. */
+/** Identifies one device. The secret comes from the driver's environment variable or from a prompt. */
 export async function discoverDevice(cli: Cli, address: string, options: DeviceOptions): Promise<DeviceFound> {
   if (/^(?:\w+:\/\/[^/]*|[^/@]*:[^/]*)@/.test(address)) return usage('The address must not contain a login.')
   const kind = await kindOf(options.driver ?? DEFAULT_DRIVER)
@@ -76,7 +76,7 @@ function overridesOf({ set = [], legacyPort }: DeviceOptions): Result<Pick<Setup
   for (const pair of set) {
     const [, key, text = ''] = /^([a-z][A-Za-z]*)=(.+)$/s.exec(pair) ?? []
     const value = yamlValue(text)
-    // The argument is not repeated: it may be a secret in the wrong place.
+    // The error does not quote the argument, because it may be a misplaced secret.
     if (key === undefined || value === undefined) return usage('--set: KEY=VALUE is expected, with the value in YAML.')
     overrides[key] = value
   }
@@ -115,7 +115,10 @@ async function ask({ driver, setup }: Kind, target: SetupTarget): Promise<Device
   return seen.ok ? { ok: true, driver, setup, identity: seen.value, section } : failureOf(seen.error)
 }
 
-/** `--set` adds to a map, such as the options of an agent. It replaces any other value, and a reference to a secret. */
+/**
+ * Applies a `--set` value. Maps such as a fence agent's options are merged. Secret references and other values are
+ * replaced.
+ */
 function overridden(own: unknown, given: unknown): unknown {
   return isRecord(own) && !('env' in own) && isRecord(given) ? { ...own, ...given } : given
 }
@@ -139,7 +142,7 @@ function failureOf({ code, sentence }: DeviceError): CliFailure {
   return { ok: false, exit: code === 'credentials-refused' ? 'noPermission' : 'unavailable', sentence }
 }
 
-/** Kept in the environment of this process alone, which is where a secret by reference finds it. */
+/** Prompts for the secret and stores it in this process's environment, where the secret reference will find it. */
 async function promptForSecret(cli: Cli, login: DeviceSetup['login'], owner: string): Promise<CliFailure | undefined> {
   const { variable, secret } = login
   if (process.env[variable]) return undefined

@@ -34,7 +34,7 @@ export async function discoverNetwork(networks: readonly SearchedNetwork[], only
   return { ok: true, devices: sorted.map(([, device]) => device), troubles: [...troubles] }
 }
 
-/** Every IPv4 network of this machine. */
+/** Returns every IPv4 network that this machine is connected to. */
 export function localNetworks(waitMs: number): SearchedNetwork[] {
   return Object.values(networkInterfaces()).flatMap((addresses) =>
     (addresses ?? [])

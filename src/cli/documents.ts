@@ -5,7 +5,7 @@ import { renderMetricsReference } from '../http/metrics/reference.ts'
 import { renderExitCodesReference } from './exit-codes.ts'
 import { renderCliReference } from './reference.ts'
 
-/** The pages that are made from what the program itself is made of, by their path in the repository. */
+/** Returns the documentation pages that are generated from the code, keyed by their path in the repository. */
 export function generatedDocuments(): Readonly<Record<string, string>> {
   return {
     'docs/cli.md': renderCliReference(),
@@ -19,7 +19,7 @@ export function generatedDocuments(): Readonly<Record<string, string>> {
 function renderOpenApi(): string {
   const document = new Document(openApiDocument(), { aliasDuplicateObjects: false })
   document.commentBefore = ' Generated from the schemas in src/api by `npm run generate`; do not edit.'
-  // A list or map of plain values takes one line.
+  // Lists and maps of scalars are written on one line.
   visit(document, {
     Seq: (_, list) => {
       list.flow = list.items.every(isScalar)

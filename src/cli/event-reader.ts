@@ -6,14 +6,14 @@ import { parseJson } from '../core/json.ts'
 import type { Result } from '../core/result.ts'
 import { addressOf, type CallOptions, type CliFailure, notReached } from './client.ts'
 
-/** A server that says nothing, not even its sign of life, for this long is gone. */
+/** The connection is considered dead if nothing arrives for this long, not even a keep-alive. */
 const MAX_IDLE_MS = 45_000
 
 export type StreamEnd = Result<unknown, CliFailure>
 
 /**
- * Reads the event stream until it ends or `signal` aborts. `opened` is called when the server has accepted: from then on
- * nothing is missed.
+ * Reads the event stream until it ends or `signal` aborts. `opened` is called once the server has accepted the
+ * subscription, and no event is missed after that.
  */
 export function readEvents(
   socketPath: string,

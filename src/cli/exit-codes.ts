@@ -1,6 +1,6 @@
 /**
- * Every way in which a command ends. 64 and above follow sysexits.h where that has a word for it; docs/exit-codes.md is
- * made from this.
+ * The exit codes of all commands. Codes from 64 up follow sysexits.h where it has a matching one. docs/exit-codes.md is
+ * generated from this table.
  */
 export const EXIT_CODES = {
   ok: [0, 'Done, or the answer is yes.'],
@@ -29,7 +29,7 @@ export function exitCode(exit: Exit): number {
   return EXIT_CODES[exit][0]
 }
 
-/** docs/exit-codes.md, wholly. */
+/** Renders docs/exit-codes.md. */
 export function renderExitCodesReference(): string {
   const rows = Object.values(EXIT_CODES).map(([code, says]) => `| ${code} | ${says} |`)
   return `# Exit codes

@@ -24,7 +24,7 @@ const ports = () => ['--port', `${strip.httpPort}`, '--legacy-port', `${strip.le
 const withPassword = { KASA_PASSWORD: PASSWORD }
 
 describe('discover', () => {
-  it('lists the outlets of a strip, numbered from 0', async () => {
+  it('discover lists the outlets of a strip, numbered from 0', async () => {
     const { code, out, err } = await run(['discover', '127.0.0.1', ...ports(), ...account], withPassword)
     expect([code, err]).toEqual([0, '`proxmox-watchdog init 127.0.0.1` writes a configuration for it.\n'])
     const lines = out.split('\n')
@@ -36,12 +36,12 @@ describe('discover', () => {
     expect(JSON.parse(json.out).outlets).toHaveLength(6)
   })
 
-  it('takes the account from the environment', async () => {
+  it('discover takes the account from the environment', async () => {
     const env = { ...withPassword, KASA_USERNAME: 'me@example.com' }
     expect(await run(['discover', '127.0.0.1', ...ports()], env)).toMatchObject({ code: 0 })
   })
 
-  it('says that the account is wrong, without repeating the password', async () => {
+  it('discover reports a wrong account without printing the password', async () => {
     const wrong = await run(['discover', '127.0.0.1', ...ports(), ...account], { KASA_PASSWORD: 'hunter2-and-more' })
     expect(wrong).toMatchObject({ code: 77, out: '' })
     expect(wrong.err).not.toContain('hunter2')
@@ -49,28 +49,28 @@ describe('discover', () => {
     expect(none).toMatchObject({ code: 77, err: expect.stringContaining('--username') })
   })
 
-  it('asks nobody for a password where nobody is', async () => {
+  it('discover does not prompt for a password without a terminal', async () => {
     expect(await run(['discover', '127.0.0.1', ...ports(), ...account])).toMatchObject({
       code: 64,
       err: expect.stringContaining('set KASA_PASSWORD'),
     })
   })
 
-  it('says that nothing is there', async () => {
+  it('discover exits with 69 if no device responds', async () => {
     expect(await run(['discover', '127.0.0.1', '--port', '9', '--legacy-port', '9'])).toMatchObject({
       code: 69,
       out: '',
     })
   })
 
-  it('knows the broadcast address of a network', () => {
+  it('broadcastOf computes the broadcast address of a network', () => {
     expect(broadcastOf('192.168.1.17', '255.255.255.0')).toBe('192.168.1.255')
     expect(broadcastOf('10.1.2.3', '255.255.252.0')).toBe('10.1.3.255')
   })
 })
 
 describe('init', () => {
-  it('writes a configuration that can be checked, and nothing secret', async () => {
+  it('init writes a valid configuration that contains no secret', async () => {
     const file = join(directory, 'watchdog.yaml')
     const hosts = ['--host', 'socket 0=127.0.0.2', '--host', 'socket 1=127.0.0.3']
     const args = ['init', '127.0.0.1', ...ports(), ...account, '--output', file, '--gateway', '127.0.0.1', ...hosts]
@@ -93,13 +93,13 @@ describe('init', () => {
     expect(readFileSync(file, 'utf8')).toBe(text)
   })
 
-  it('says that a host has the name of no outlet, and which names there are', async () => {
+  it('init warns about a host that matches no outlet, and lists the outlet names', async () => {
     const args = ['init', '127.0.0.1', ...ports(), ...account, '-o', '-', '--host', 'pve9=127.0.0.2']
     const { code, err } = await run(args, withPassword)
     expect([code, err]).toEqual([0, expect.stringMatching(/no outlet is called pve9 \(there are socket 0, .*by hand/i)])
   })
 
-  it('writes to standard output where that is wanted, and nothing after an error', async () => {
+  it('init can write to standard output, and writes nothing after an error', async () => {
     const { out } = await run(['init', '127.0.0.1', ...ports(), ...account, '-o', '-'], withPassword)
     expect(out).toContain('mode: dry-run')
     const file = join(directory, 'other.yaml')
@@ -110,7 +110,7 @@ describe('init', () => {
 })
 
 describe('config', () => {
-  it('says what is wrong, with its place', async () => {
+  it('config check reports errors with their position', async () => {
     const file = join(directory, 'wrong.yaml')
     writeFileSync(file, 'mode: act\nrounds:\n  intervall: 30s\n')
     const { code, out, err } = await run(['config', 'check', file])
@@ -120,7 +120,7 @@ describe('config', () => {
     expect(await run(['config', 'show', file])).toMatchObject({ code: 78, out: '' })
   })
 
-  it('asks the strip only where that is wanted, and says what its outlets are called', async () => {
+  it('config check contacts the strip only with --devices, and then reports its outlet names', async () => {
     const file = join(directory, 'from-1.yaml')
     const hosts = [1, 2, 6].map((outlet) => {
       const at = { address: `127.0.0.${outlet + 1}`, probes: ['icmp'], power: [{ device: 'strip', outlet }] }
@@ -143,18 +143,18 @@ describe('config', () => {
     expect(out).not.toContain('note:')
   })
 
-  it('says what is risky, and with --strict ends so', async () => {
+  it('config check reports risks, and fails on them with --strict', async () => {
     const file = join(directory, 'risky.yaml')
     writeFileSync(file, 'mode: act\nhosts:\n  - { name: pve1, address: 127.0.0.2, probes: [icmp] }\n')
     expect(await run(['config', 'check', file])).toMatchObject({ code: 0, out: expect.stringMatching(/^risk: /m) })
     expect(await run(['config', 'check', file, '--strict'])).toMatchObject({ code: 78 })
   })
 
-  it('prints the schema', async () => {
+  it('config schema prints the JSON Schema', async () => {
     expect(JSON.parse((await run(['config', 'schema'])).out)).toMatchObject({ type: 'object' })
   })
 
-  it('says that there is none', async () => {
+  it('config check reports a missing configuration', async () => {
     expect(await run(['config', 'check'])).toMatchObject({ code: 78, err: expect.stringContaining('no configuration') })
   })
 })

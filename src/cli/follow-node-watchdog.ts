@@ -9,7 +9,9 @@ export type FollowedNode = { readonly node: string; readonly cluster?: string; r
 
 const EVERY_MS = 500
 
-/** Prints each step until the end. The watchdog carries it on whether somebody looks or not. */
+/**
+ * Prints each step of arming or disarming until it ends. The watchdog continues even if this command is interrupted.
+ */
 export async function followNodeWatchdog(cli: Cli, client: Client, followed: FollowedNode): Promise<Exit> {
   const { node, cluster, goal } = followed
   const stop = interruption()
@@ -20,7 +22,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
     if (reply.ok) {
       away = false
       const { steps, request, working } = reply.value
-      // A watchdog that was restarted meanwhile counts from the start.
+      // Step IDs start over when the watchdog restarts.
       if ((steps.at(-1)?.id ?? 0) < lastId) lastId = 0
       for (const { id, at, sentence } of steps.filter((step) => step.id > lastId)) {
         lastId = id
@@ -37,7 +39,7 @@ export async function followNodeWatchdog(cli: Cli, client: Client, followed: Fol
   return fail(cli, { exit: 'interrupted', sentence })
 }
 
-/** Nothing left to remember means that it is armed. */
+/** Returns the exit status. If no request remains, the node's watchdog is armed. */
 function end(cli: Cli, goal: FollowedNode['goal'], reached: 'armed' | 'disarmed' | undefined): Exit {
   const now = reached ?? 'armed'
   if (now === goal) return 'ok'

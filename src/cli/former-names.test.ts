@@ -45,7 +45,7 @@ async function rawAnswer(name: RouteName): Promise<unknown> {
   return (await call(served.socketPath, method, addressOf(path, options), JSON.stringify(options.body))).body
 }
 
-/** Each object in an answer that holds a renamed field; there must be one for every field. */
+/** Returns the objects in a response that have a renamed field. Every renamed field must occur at least once. */
 function renamedIn(source: string, answer: unknown) {
   return Object.entries(FORMER_FIELDS[source] ?? {}).flatMap(([path, former]) => {
     const steps = path.replaceAll('[]', '').split('.')
@@ -56,7 +56,7 @@ function renamedIn(source: string, answer: unknown) {
   })
 }
 
-it.each(CALLS)('the route %s answers renamed fields under both names', async (route) => {
+it.each(CALLS)('the route %s returns renamed fields under both names', async (route) => {
   for (const { holder, name, former } of renamedIn(route, await rawAnswer(route))) {
     expect(holder[name], name).toBeDefined()
     expect(holder[former], former).toEqual(holder[name])

@@ -20,7 +20,7 @@ type Options = {
   readonly confirm?: string
 }
 
-/** Several commands may run in the guest, for up to a minute each. */
+/** The request may run several commands in the guest, each for up to a minute. */
 const TIMEOUT_MS = 240_000
 const FOLLOW_MS = 500
 
@@ -41,7 +41,7 @@ export async function runGuestWatchdog(cli: Cli, verb: Verb, guest: string, opti
   }
   cli.terminal.out(renderGuestWatchdog(reply.value, canvasOf(cli.terminal)))
   if (inside === true) cli.terminal.out('\nThe guest is set up to feed its watchdog.')
-  // Unwrapped, so that it can be pasted.
+  // The setup commands are not wrapped, so that they can be pasted.
   else if (verb !== 'disable') cli.terminal.raw(renderSetup(reply.value, options.os))
   return 'ok'
 }

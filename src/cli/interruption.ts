@@ -3,7 +3,7 @@ import type { Reply } from './client.ts'
 import type { Exit } from './exit-codes.ts'
 import { type Canvas, canvasOf } from './text/canvas.ts'
 
-/** Aborts with the first SIGINT or SIGTERM; a second one ends the process as ever. */
+/** Returns a signal that aborts on the first SIGINT or SIGTERM. A second one terminates the process as usual. */
 export function interruption(): AbortSignal {
   const stop = new AbortController()
   const abort = () => {
@@ -33,8 +33,8 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 const EVERY_MS = 1_000
 
 /**
- * Draws again every second until interrupted. On a terminal in place; elsewhere a drawing is printed only when it has
- * changed, apart from what `same` calls the same.
+ * Redraws every second until interrupted. A terminal is updated in place. A pipe receives the output only when it
+ * changes.
  */
 async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Promise<void> {
   const { terminal } = cli
@@ -51,7 +51,10 @@ async function redraw(cli: Cli, draw: (canvas: Canvas) => Promise<string>): Prom
   }
 }
 
-/** A watchdog that is unreachable is reported and waited for: it is being restarted, and that is when one watches. */
+/**
+ * Polls the watchdog and redraws the result. Connection errors are displayed but not fatal, since users often watch
+ * during a restart.
+ */
 export async function watch<T>(
   cli: Cli,
   ask: () => Promise<Reply<T>>,

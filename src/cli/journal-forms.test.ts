@@ -7,7 +7,7 @@ import { judgeFiles } from './journal/judge.ts'
 
 const RECORDED = join(import.meta.dirname, '../../test/golden/reboots')
 
-/** One line of a recorded journal in its parts. */
+/** A parsed line of a recorded journal. */
 type Said = {
   readonly at: Date
   readonly micros: string
@@ -52,7 +52,7 @@ const fieldsOf = (said: Said, id: string) => ({
   MESSAGE: said.says,
 })
 
-/** A value with a colour in it, as the export form has it: with its length, and not behind a `=`. */
+/** Formats an entry for the export format, which writes a coloured value with a length prefix instead of `=`. */
 function exported(said: Said, id: string): string {
   const { MESSAGE, ...fields } = fieldsOf(said, id)
   const message = Buffer.from(`\u001b[0;1;39m${MESSAGE}\u001b[0m\n__CURSOR=x\nMESSAGE=Kernel panic - not syncing: no\n`)
@@ -137,8 +137,8 @@ async function causeOf(content: string | Buffer): Promise<string> {
   return found.ok ? found.verdict.cause : found.sentence
 }
 
-describe('a journal of two boots says the same', () => {
-  it.each(Object.entries(FORMS))('as %s', async (name, form) => {
+describe('the format of a journal', () => {
+  it.each(Object.entries(FORMS))('a journal formatted as %s yields the same cause', async (name, form) => {
     for (const [recorded, cause] of Object.entries(CASES)) {
       const text = written(recorded, form)
       expect(await causeOf(name === 'export' ? Buffer.from(text, 'latin1') : text), recorded).toBe(cause)
@@ -169,13 +169,13 @@ describe('a journal of two boots says the same', () => {
           .join('\n'),
     ],
     ['with a border', () => plain().replace(/^.*Linux version/m, (first) => `-- Boot ${'a'.repeat(32)} --\n${first}`)],
-  ])('%s', async (_, text) => {
+  ])('the cause of a reboot is found in this variant of a journal: %s', async (_, text) => {
     expect(await causeOf(text())).toBe('clean-reboot')
   })
 })
 
 describe('a journal of many boots', () => {
-  it('shows the reboot that is asked for', async () => {
+  it('--boot selects a reboot in a journal with many boots', async () => {
     const file = join(directory, 'many')
     const names = ['recorded-mux-sigkill', 'recorded-clean-reboot'] as const
     writeFileSync(file, names.map((name) => written(name, FORMS.short as Form)).join(''))
@@ -189,7 +189,7 @@ describe('a journal of many boots', () => {
   })
 })
 
-describe('a log that does not hold all', () => {
+describe('an incomplete log', () => {
   const first = (name: string) =>
     written(name, FORMS.short as Form)
       .split(/^(?=.*Linux version)/m)
@@ -204,11 +204,11 @@ describe('a log that does not hold all', () => {
       'the first page of a pager',
       () => `${first('recorded-clean-reboot').split('\n').slice(0, 50).join('\n')}\nlines 1-50\n`,
     ],
-  ])('%s: nobody says that it ended abruptly', async (_, text) => {
+  ])('an incomplete log is not taken for an abrupt end: %s', async (_, text) => {
     expect(await causeOf(text())).toBe('cannot-tell')
   })
 
-  it('a single boot may still be running', async () => {
+  it('a journal with a single boot is treated as possibly still running', async () => {
     const found = await judged(first('recorded-powercut'))
     expect(found).toMatchObject({ verdict: { cause: 'abrupt-undetermined' } })
     expect(found.ok && found.verdict.missing[0]).toContain('journalctl --list-boots')
@@ -218,7 +218,7 @@ describe('a log that does not hold all', () => {
     ['short-iso', FORMS['short-iso'] as Form],
     ['short', FORMS.short as Form],
     ['short-full', FORMS['short-full'] as Form],
-  ])('a boot that still writes (%s) has not ended', async (_, form) => {
+  ])('a boot that is still logging (%s) is not treated as ended', async (_, form) => {
     const file = join(directory, 'running')
     const said = boot('recorded-powercut', 'prev.txt')
     const last = said.at(-1) as Said
@@ -228,7 +228,7 @@ describe('a log that does not hold all', () => {
     expect(await judgedAfter(300_000)).toMatchObject({ ok: true, verdict: { cause: 'abrupt-undetermined' } })
   })
 
-  it('a syslog ends with rsyslog, long before the journal does', async () => {
+  it('a reboot request counts as a clean reboot in a syslog, which ends before the journal does', async () => {
     const end =
       'rsyslogd: [origin software="rsyslogd" swVersion="8.2302.0" x-pid="700" x-info="https://www.rsyslog.com"]'
     const text = (asked: string) => `Dec 13 12:00:00 pve1 cron[1]: x
@@ -241,7 +241,7 @@ Dec 13 12:02:00 pve1 kernel: [    0.000000] Linux version 6.8.12-4-pve
     expect(await causeOf(text('systemd[1]: Stopping rsyslog.service...'))).toBe('abrupt-undetermined')
   })
 
-  it('dmesg -T shows what the next boot found, and nothing of an end', async () => {
+  it('dmesg -T output gives evidence from the next boot, but none about how the last one ended', async () => {
     const dmesg = (says: string) =>
       `[Fri Nov 20 19:33:10 2026] Linux version 6.14.8-2-pve\n[Fri Nov 20 19:33:11 2026] ${says}\n`
     expect(await causeOf(dmesg('usb 1-1: new device'))).toBe('cannot-tell')
@@ -251,7 +251,7 @@ Dec 13 12:02:00 pve1 kernel: [    0.000000] Linux version 6.8.12-4-pve
   })
 })
 
-describe('what cannot be read is refused, with what was seen and what to run instead', () => {
+describe('unreadable input', () => {
   it.each<readonly [string, () => string | Buffer, string]>([
     [
       'messages alone',
@@ -292,7 +292,7 @@ describe('what cannot be read is refused, with what was seen and what to run ins
     ],
     ['nothing', () => '', 'it is empty'],
     ['a journal that has no such boot', () => '-- No entries --\n', 'begins with “-- No entries --”'],
-  ])('%s', async (_, text, seen) => {
+  ])('an unreadable log is rejected with the journalctl command to use: %s', async (_, text, seen) => {
     const found = await judged(text())
     expect(found).toMatchObject({ ok: false, sentence: expect.stringContaining(seen) })
     expect(found).toMatchObject({ sentence: expect.stringContaining('LC_ALL=C journalctl -b -1 -o short-iso') })
@@ -301,7 +301,7 @@ describe('what cannot be read is refused, with what was seen and what to run ins
   it.each([
     ['journald’s own file', 'LPKSHHRH\0\0\0\0', 'journalctl --file '],
     ['another archive', '\u00fd7zXZ\0\0\0', 'xz -dc '],
-  ])('%s', async (_, text, remedy) => {
+  ])('a binary file is rejected with the command that converts it: %s', async (_, text, remedy) => {
     expect(await causeOf(Buffer.from(text, 'latin1'))).toContain(remedy)
   })
 })

@@ -15,7 +15,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
-/** What a watchdog that is not there any more had written down. */
+/** Writes the state that a stopped watchdog would have left. */
 function leave(changes: readonly Change[]): void {
   const opened = openStore({ directory, retentionMs: 86_400_000, now: () => NOON })
   expect(opened).toMatchObject({ ok: true })
@@ -27,19 +27,19 @@ function leave(changes: readonly Change[]): void {
 const check = () => run(['uninstall-check', '--state-directory', directory])
 
 describe('uninstall-check without a watchdog', () => {
-  it('is safe where everything was ended', async () => {
+  it('uninstall-check passes if the stored state has nothing unfinished', async () => {
     leave([])
     expect(await check()).toMatchObject({ code: 0, err: '' })
   })
 
-  it('sees a cycle that was interrupted', async () => {
+  it('uninstall-check finds an interrupted power cycle in the stored state', async () => {
     leave([{ collection: 'intents', key: 'plan-9', value: cycling().intents['plan-9'] }])
     const { code, out } = await check()
     expect(code).toBe(1)
     expect(out).toContain('The power cycle of pve2 (plan-9) was interrupted at outlet strip/1')
   })
 
-  it('sees an order that keeps an outlet off', async () => {
+  it('uninstall-check finds a stored request that keeps an outlet off', async () => {
     const offOnPurpose = { claim: 'c', target: 'pve1', by: 'cli:anna', at: NOON }
     leave([{ collection: 'outlets', key: 'strip/0', value: { key: 'strip/0', offOnPurpose } }])
     expect(await check()).toMatchObject({
@@ -48,7 +48,7 @@ describe('uninstall-check without a watchdog', () => {
     })
   })
 
-  it('sees a mark whose state is lost', async () => {
+  it('uninstall-check finds a breadcrumb even if the state is lost', async () => {
     const mark = { intent: 'plan-9', target: 'pve2', device: 'strip', outlet: '1', reason: 'dead', holdMs: 600_000 }
     const put = breadcrumbsIn(directory).put({ ...mark, offAtWallMs: NOON.wallMs, bootId: NOON.bootId, offAtMonoMs: 1 })
     expect(put).toEqual({ ok: true })

@@ -13,7 +13,7 @@ import type { CliFailure } from './client.ts'
 
 export type Left = Result<{ things: readonly string[] }, CliFailure>
 
-/** What the running watchdog has off or armed, one sentence each. */
+/** Lists the outlets that the running watchdog has turned off and the timers it has armed, one sentence each. */
 export function leftByDaemon(status: Status): Left {
   const things = status.operations.map(
     (operation) =>
@@ -32,7 +32,7 @@ export function leftByDaemon(status: Status): Left {
   return { ok: true, things }
 }
 
-/** The same from what a stopped watchdog left in its state directory. */
+/** Lists the outlets left off and the unfinished power operations in the state directory of a stopped watchdog. */
 export function leftInState(directory: string): Left {
   if (!existsSync(stateFile(directory)) && !existsSync(`${directory}/breadcrumbs`)) {
     const sentence = `No watchdog runs on ${directory}, and there is no state in it: specify the right --state-directory or --config.`

@@ -4,7 +4,7 @@ import type { Client, CliFailure } from './client.ts'
 
 type Kind = 'host' | 'device' | 'cluster' | 'node' | 'ups' | 'channel'
 
-/** The names that the watchdog knows. */
+/** Fetches the names of each kind from the watchdog. */
 const NAMES: Readonly<Record<Kind, (client: Client) => Promise<readonly string[]>>> = {
   host: async (client) => {
     const reply = await client.call('status')
@@ -18,7 +18,7 @@ const NAMES: Readonly<Record<Kind, (client: Client) => Promise<readonly string[]
     const reply = await client.call('clusters')
     return reply.ok ? reply.value.clusters.flatMap(({ name, ownName }) => [name, ownName ?? name]) : []
   },
-  /** A node alone, with its cluster, or as the host that it is. */
+  /** A node can be given as NODE, as CLUSTER/NODE or by its host name. */
   node: async (client) => {
     const reply = await client.call('clusters')
     const nodes = reply.ok
@@ -37,15 +37,17 @@ const NAMES: Readonly<Record<Kind, (client: Client) => Promise<readonly string[]
 }
 
 /**
- * A name as the watchdog has it, in whatever case it was typed. One that is not known stays as it is: the answer to the
- * command says so.
+ * Returns the configured spelling of a name, ignoring case. An unknown name is returned unchanged, so that the command
+ * itself reports it.
  */
 export async function spelled<Name extends string | undefined>(client: Client, kind: Kind, given: Name): Promise<Name> {
   if (given === undefined) return given
   return (findName(await NAMES[kind](client), given) ?? given) as Name
 }
 
-/** By our name for it or its own, in whatever case it was typed; all of them without a name. */
+/**
+ * Returns the clusters whose configured or Proxmox name matches, ignoring case. Without a name it returns all of them.
+ */
 export function clustersCalled(all: readonly Cluster[], given: string | undefined): Cluster[] {
   if (given === undefined) return [...all]
   const name = findName(
@@ -55,7 +57,7 @@ export function clustersCalled(all: readonly Cluster[], given: string | undefine
   return all.filter((each) => each.name === name || (name !== undefined && each.ownName === name))
 }
 
-/** `all` are those that there are. */
+/** Returns the error for an unknown or ambiguous cluster. `all` lists the configured clusters. */
 export function noSuchCluster(all: readonly Cluster[], name: string | undefined): CliFailure {
   const there = all.map((each) => each.name).join(', ')
   if (all.length === 0) {

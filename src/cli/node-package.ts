@@ -27,7 +27,7 @@ const DIFF_STYLE: Readonly<Record<string, Style>> = { '+': 'green', '-': 'red', 
 const LEVEL_STYLE = { ok: 'green', off: 'dim', warning: 'yellow' } as const
 const DONE = { install: 'installed', configure: 'configured', remove: 'removed' } as const
 
-/** Looks at all nodes before it changes one, then changes one after the other and stops at the first failure. */
+/** Plans the change on all nodes first, then applies it to one node at a time and stops at the first failure. */
 export async function changeNodes(
   cli: Cli,
   verb: Verb,
@@ -142,7 +142,7 @@ function reminderOf({ nodes, mode }: Configuration, verb: Verb, changed: readonl
   return 'With `mode: dry-run` the network rescue only logs. After changing the mode, run `proxmox-watchdog nodes configure --all`.'
 }
 
-/** Nodes with the same diff share it. */
+/** Renders the diffs, grouping nodes whose diffs are identical. */
 function renderDiffs(changes: readonly { node: ManagedNode; diff: readonly string[] }[], { paint }: Canvas): string {
   const alike = Map.groupBy(changes, ({ diff }) =>
     diff.map((line) => `\n${paint(DIFF_STYLE[line.charAt(0)], tame(line))}`).join(''),

@@ -46,11 +46,11 @@ afterEach(async () => {
 })
 
 const command = (...args: string[]) => run([...args, '--state-directory', site.directory])
-/** The time of day is left out. */
+/** Strips the timestamps. */
 const steps = (out: string) => out.replaceAll(/^\d\d:\d\d:\d\d {2}/gm, '')
 
 describe('node-watchdog', () => {
-  it('status shows who holds it, who feeds it, and the risk', async () => {
+  it('node-watchdog status shows what holds and feeds the watchdog, and the risk', async () => {
     const { code, out } = await command('node-watchdog', 'status', 'pve1')
     expect(code).toBe(0)
     await expect(out).toMatchFileSnapshot(golden('node-watchdog-status'))
@@ -66,7 +66,7 @@ describe('node-watchdog', () => {
     expect(await command('node-watchdog', 'status', 'pve9')).toMatchObject({ code: 1, out: '' })
   })
 
-  it('disarms for a time and arms, printing each step', async () => {
+  it('node-watchdog disarm --for and arm print each step', async () => {
     const { code, out, err } = await command('node-watchdog', 'disarm', 'pve1', '--for', '30d', '--yes')
     expect(code).toBe(0)
     expect(err).toContain('will be disarmed for the whole cluster of pve1')
@@ -80,10 +80,10 @@ describe('node-watchdog', () => {
     expect(ha.armed).toBe('armed')
   })
 
-  it('for good', async () => {
+  it('node-watchdog disarm --for-good prints each step', async () => {
     const { code, out } = await command('node-watchdog', 'disarm', 'pve1', '--for-good', '-y')
     expect(code).toBe(0)
-    // Whether it has to wait for the clients depends on the moment at which it looks.
+    // Whether it has to wait for the clients depends on timing.
     const shown = steps(out).replace(/^.* still has clients\. .*\n/m, '')
     await expect(shown).toMatchFileSnapshot(golden('node-watchdog-for-good'))
     expect(shell.running).toBe(false)
@@ -92,7 +92,7 @@ describe('node-watchdog', () => {
     )
   })
 
-  it('says no with a sentence, and how it is done where the API cannot', async () => {
+  it('node-watchdog explains a refusal, and gives manual steps if the API cannot do it', async () => {
     ha.armed = 'unknown'
     const { code, err } = await command('node-watchdog', 'disarm', 'pve1', '--for', '2h', '--yes')
     expect(code).toBe(1)
@@ -111,12 +111,12 @@ describe('node-watchdog', () => {
     [['pve1', '--for', 'soon', '--yes']],
     [['pve1', '--for', '2h', '--mode', 'panic', '--yes']],
     [['pve1', '--for', '2h']],
-  ])('%j is a usage error', async (args) => {
+  ])('node-watchdog disarm %j is a usage error', async (args) => {
     expect((await command('node-watchdog', 'disarm', ...args)).code).toBe(64)
     expect(ha.asked).toEqual([])
   })
 
-  it('is not shown to other machines without a login, and knows when there is no cluster', async () => {
+  it('the node watchdog route needs a login from other machines, and reports a missing cluster', async () => {
     const answer = await fetch(`${site.url}/api/v1/nodes/pve1/watchdog`, { headers: FORWARDED })
     expect(answer.status).toBe(401)
     expect((await fetch(`${site.url}/api/v1/audit`, { headers: FORWARDED })).status).toBe(401)
@@ -141,7 +141,7 @@ describe('audit', () => {
     [[INFO], 0],
     [[WARNING, INFO], 1],
     [[CRITICAL, WARNING], 2],
-  ])('ends by its worst finding', async (found, code) => {
+  ])('the exit code of audit reflects its most severe finding', async (found, code) => {
     site.daemon.found = found
     expect((await command('audit')).code).toBe(code)
     const json = await command('audit', '--json')
@@ -149,17 +149,17 @@ describe('audit', () => {
     expect(JSON.parse(json.out)).toEqual({ worst: found[0]?.severity ?? null, findings: found })
   })
 
-  it('prints each with why and what to do', async () => {
+  it('audit prints each finding with its reason and remedy', async () => {
     site.daemon.found = [CRITICAL, WARNING, INFO]
     await expect((await command('audit')).out).toMatchFileSnapshot(golden('audit'))
   })
 
-  it('explains information with --all, with the remedy for each node', async () => {
+  it('audit --all also explains info findings, with the remedy for each node', async () => {
     site.daemon.found = ['pve1', 'pve2'].map((node) => ({ ...INFO, cluster: 'home', node, remedy: `Check ${node}.` }))
     expect((await command('audit', '--all')).out).toMatch(/Why: .*\n {2}Do: {2}Check pve1\.\n {2}Do: {2}Check pve2\.\n/)
   })
 
-  it('looks by the configuration alone where no watchdog runs', async () => {
+  it('audit works from the configuration if no watchdog is running', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'audit-'))
     const file = join(folder, 'watchdog.yaml')
     writeFileSync(file, `mode: dry-run\nstateDirectory: ${folder}\n`)

@@ -11,16 +11,19 @@ const ANSWER = { ok: true, code: 'not-stored', sentence: 'This is in effect but 
 test.each([
   ['pause', pauseCommand, []],
   ['updates pause', updatesCommand, ['pause']],
-])('%s says that its order is not stored, and exits as for an unusable state', async (_, command, args) => {
-  const updates = () => ({ order: async () => ANSWER }) as unknown as UpdatesControl
-  const served = await serving(Object.assign(new FakeDaemon(), { answer: () => ANSWER, updates }))
-  onTestFinished(() => served.close())
-  const said: string[] = []
-  await command({
-    terminal: { ...NOWHERE.terminal, err: (text) => void said.push(text), columns: () => 0 },
-    env: {},
-    globals: () => ({ stateDirectory: served.directory }),
-    end: (exit) => void said.push(exit),
-  }).parseAsync(args, { from: 'user' })
-  expect(said).toEqual([expect.stringContaining('not stored'), 'state'])
-})
+])(
+  '%s reports that its request was not stored, and exits with the code for an unusable state',
+  async (_, command, args) => {
+    const updates = () => ({ order: async () => ANSWER }) as unknown as UpdatesControl
+    const served = await serving(Object.assign(new FakeDaemon(), { answer: () => ANSWER, updates }))
+    onTestFinished(() => served.close())
+    const said: string[] = []
+    await command({
+      terminal: { ...NOWHERE.terminal, err: (text) => void said.push(text), columns: () => 0 },
+      env: {},
+      globals: () => ({ stateDirectory: served.directory }),
+      end: (exit) => void said.push(exit),
+    }).parseAsync(args, { from: 'user' })
+    expect(said).toEqual([expect.stringContaining('not stored'), 'state'])
+  },
+)

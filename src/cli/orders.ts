@@ -6,7 +6,7 @@ import type { Exit } from './exit-codes.ts'
 
 type Without<Order> = Order extends unknown ? Omit<Order, 'by'> : never
 
-/** Gives an order that is done once it is taken, and says what the watchdog answered. */
+/** Sends a request that takes effect immediately, and prints the watchdog's response. */
 export async function giveOrder(cli: Cli, order: Without<OrderRequest>): Promise<Exit> {
   const { clientOf } = await import('./client.ts')
   const found = await clientOf(cli)
@@ -20,7 +20,7 @@ export async function giveOrder(cli: Cli, order: Without<OrderRequest>): Promise
   return 'ok'
 }
 
-/** `*` is every host. */
+/** Corrects the case of the name in a request. The target `*` means every host and is left alone. */
 async function named(client: Client, order: Without<OrderRequest>): Promise<Without<OrderRequest>> {
   const { spelled } = await import('./names.ts')
   if ('device' in order) return { ...order, device: await spelled(client, 'device', order.device) }
@@ -30,7 +30,7 @@ async function named(client: Client, order: Without<OrderRequest>): Promise<With
     : { ...order, target: await spelled(client, 'host', order.target) }
 }
 
-/** Who gives an order, for the history: `cli:anna`; behind sudo the person, not root. */
+/** Returns the requester for the event history, such as `cli:anna`. Under sudo it is the invoking user, not root. */
 export function who(env: NodeJS.ProcessEnv): string {
   const name = env.SUDO_USER || nameOfUser()
   return `cli:${name.replaceAll(/[^\w.@-]/g, '-').slice(0, 48)}`
@@ -40,7 +40,7 @@ function nameOfUser(): string {
   try {
     return userInfo().username
   } catch {
-    // A container may run as a user that no file knows.
+    // A container may run with a UID that is not in /etc/passwd.
     return `uid-${process.getuid?.() ?? 'unknown'}`
   }
 }

@@ -38,7 +38,7 @@ import { updatesCommand } from './commands/updates.ts'
 import { upsCommand } from './commands/ups.ts'
 import { whyCommand } from './commands/why.ts'
 
-/** The commands by task, in the order of the help. Each one loads what it needs only when it runs. */
+/** The commands grouped by task, in the order of `--help`. Each command loads its dependencies only when it runs. */
 const GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
   'Run the watchdog': [runCommand, startCommand, labCommand],
   'Set up': [discoverCommand, initCommand, configCommand, proxmoxCommand, nodesCommand, usersCommand, tokensCommand],
@@ -70,7 +70,7 @@ const GROUPS: Readonly<Record<string, readonly ((cli: Cli) => Command)[]>> = {
 const EPILOGUE = `
 Most commands talk to the running watchdog over the socket in its state directory. Exit codes: docs/exit-codes.md.`
 
-/** The whole command line. `cli.globals` must answer the options of what is made here. */
+/** Builds the command tree. `cli.globals` must return the options of the returned program. */
 export function buildProgram(cli: Cli): Command {
   const program = new Command('proxmox-watchdog')
     .description('Keeps a Proxmox VE cluster alive: finds dead hosts, power-cycles them safely, and says why.')

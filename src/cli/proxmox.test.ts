@@ -7,7 +7,7 @@ import { run } from '../../test/faces/command-line.ts'
 
 const golden = (name: string) => new URL(`../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 const PVEUM = new URL('../../test/fixtures/pve/', import.meta.url).pathname
-/** Those of nodes, guests and storages that pve-access-control knows (PVE/AccessControl.pm, 7.4, 8.4 and 9.2). */
+/** The node, guest and storage privileges that pve-access-control knows (PVE/AccessControl.pm, 7.4, 8.4 and 9.2). */
 const ALWAYS =
   'VM.Audit VM.PowerMgmt VM.Migrate VM.Config.HWType VM.Console VM.Backup Sys.Audit Sys.Syslog Sys.Console Sys.Modify Sys.PowerMgmt Datastore.Audit Datastore.Allocate Datastore.AllocateSpace'
 const BEFORE_9 = `${ALWAYS} VM.Monitor`
@@ -29,7 +29,7 @@ describe('proxmox role', () => {
       'proxmox-role-8',
       ['--features', 'journals,agent,node-watchdog', '--pve', '8', '--user', 'eye@pam', '--token', 't1'],
     ],
-  ])('%s', async (name, args) => {
+  ])('proxmox role prints the commands in the golden file %s', async (name, args) => {
     const { code, out, err } = await run(['proxmox', 'role', ...args])
     expect([code, err]).toEqual([0, ''])
     await expect(out).toMatchFileSnapshot(golden(name))
@@ -39,28 +39,31 @@ describe('proxmox role', () => {
     ['7', BEFORE_9],
     ['8', BEFORE_9],
     ['9', FROM_9],
-  ])('with Proxmox VE %s makes everything, and mends what was made for less', async (pve, privileges) => {
-    const state = join(directory, `pveum-${pve}`)
-    const shell = async (features: string) => {
-      const { out } = await run(['proxmox', 'role', '--pve', pve, '--features', features])
-      const env = { PATH: `${PVEUM}:${process.env.PATH}`, PVEUM_STATE: state, PVEUM_PRIVILEGES: ` ${privileges} ` }
-      return spawnSync('sh', { input: out, env, encoding: 'utf8' })
-    }
-    for (const features of ['views,agent,journals,updates', 'views', 'guest-resets,guest-watchdog', 'all', 'all']) {
-      expect(await shell(features), features).toMatchObject({ status: 0, stderr: '' })
-    }
-    const granted = (role: string) => readFileSync(join(state, 'roles', role), 'utf8')
-    expect(granted('ProxmoxWatchdogGuests')).toContain('VM.PowerMgmt')
-    expect(granted('ProxmoxWatchdogNodes')).toContain('Sys.PowerMgmt')
-  })
+  ])(
+    'proxmox role for Proxmox VE %s creates everything, and extends a setup with fewer privileges',
+    async (pve, privileges) => {
+      const state = join(directory, `pveum-${pve}`)
+      const shell = async (features: string) => {
+        const { out } = await run(['proxmox', 'role', '--pve', pve, '--features', features])
+        const env = { PATH: `${PVEUM}:${process.env.PATH}`, PVEUM_STATE: state, PVEUM_PRIVILEGES: ` ${privileges} ` }
+        return spawnSync('sh', { input: out, env, encoding: 'utf8' })
+      }
+      for (const features of ['views,agent,journals,updates', 'views', 'guest-resets,guest-watchdog', 'all', 'all']) {
+        expect(await shell(features), features).toMatchObject({ status: 0, stderr: '' })
+      }
+      const granted = (role: string) => readFileSync(join(state, 'roles', role), 'utf8')
+      expect(granted('ProxmoxWatchdogGuests')).toContain('VM.PowerMgmt')
+      expect(granted('ProxmoxWatchdogNodes')).toContain('Sys.PowerMgmt')
+    },
+  )
 
-  it('makes no token for a user that logs in with a password', async () => {
+  it('proxmox role creates no token for a user that logs in with a password', async () => {
     const { out } = await run(['proxmox', 'role', '--no-token', '--user', 'eye@pam'])
     expect(out).toContain('pveum acl modify / --users eye@pam --roles ProxmoxWatchdogView --propagate 1')
     expect(out).not.toContain('token add')
   })
 
-  it('takes no name that a shell would read as more than a name', async () => {
+  it('proxmox role rejects names with shell metacharacters', async () => {
     for (const args of [
       ['--user', 'a@pve;reboot'],
       ['--token', "x'y"],
@@ -71,7 +74,7 @@ describe('proxmox role', () => {
     }
   })
 
-  it('works before there is a configuration', async () => {
+  it('proxmox role works without a configuration', async () => {
     const { code, out } = await run(['proxmox', 'role', '--config', '/nowhere.yaml'])
     expect(code).toBe(0)
     expect(out).toContain('pveum user token add watchdog@pve watchdog --privsep 1')
@@ -79,7 +82,7 @@ describe('proxmox role', () => {
 })
 
 describe('proxmox check', () => {
-  it('says so where no cluster is configured', async () => {
+  it('proxmox check reports that no cluster is configured', async () => {
     expect(await run(['proxmox', 'check', '--config', file])).toMatchObject({
       code: 78,
       err: expect.stringContaining('No Proxmox cluster is configured'),

@@ -10,7 +10,10 @@ import type { Result } from '../core/result.ts'
 
 type Read = Result<{ source: SourceDocument }>
 
-/** What gopkg.in/yaml.v2 reads (readerc.go): UTF-8, and UTF-16 with its mark; undefined where it is neither. */
+/**
+ * Decodes a file as gopkg.in/yaml.v2 does (readerc.go): UTF-8, or UTF-16 with a byte order mark. Returns undefined
+ * otherwise.
+ */
 export function textOfBytes(bytes: Uint8Array): string | undefined {
   const isMarked = (first: number, second: number) => bytes[0] === first && bytes[1] === second
   const encoding = isMarked(0xff, 0xfe) ? 'utf-16le' : isMarked(0xfe, 0xff) ? 'utf-16be' : 'utf-8'
@@ -21,10 +24,10 @@ export function textOfBytes(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** All that may stand in YAML; others it refuses wherever they are. */
+/** The characters that YAML allows. Alertmanager rejects any other character, wherever it appears. */
 const READABLE = /^[\t\n\r\x20-\x7e\x85\xa0-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]*$/u
 
-/** Of several documents Alertmanager reads the first, and a carriage return alone ends a line, too. */
+/** Returns the first YAML document, the only one that Alertmanager reads. A lone carriage return also ends a line. */
 function firstDocument(text: string): string {
   const lines = text.replaceAll(/\r(?!\n)/g, '\n').split('\n')
   const begins = lines.findIndex((line) => !/^\s*(?:#.*)?$|^%/.test(line))
@@ -32,12 +35,12 @@ function firstDocument(text: string): string {
   return ends < 0 ? lines.join('\n') : `${lines.slice(0, ends).join('\n')}\n`
 }
 
-/** The text of an alertmanager.yml as data with places; or why it is none. */
+/** Parses an alertmanager.yml into data with positions, or returns the reason why it cannot be used. */
 export function readAlertmanager(whole: string, file: string): Read {
   if (!READABLE.test(whole))
     return { ok: false, sentence: `${file} holds a control character, which YAML does not allow.` }
   const text = firstDocument(whole)
-  // What a file without a word in it should hold, the reader of our own configuration would say of that.
+  // An empty file is handled here, because the shared reader's message would ask for the watchdog's `hosts:`.
   if (text.replaceAll(/^\s*#.*$/gm, '').trim() === '') return { ok: false, sentence: `${file} is empty.` }
   const { document, problems } = readDocument(text, file, scalarOf)
   if (document === undefined || problems.length > 0 || UNSEEN_MARGIN.test(text)) {
@@ -53,10 +56,10 @@ export function readAlertmanager(whole: string, file: string): Read {
   return { ok: true, source: document }
 }
 
-/** Blanks before a key that are none to YAML, which takes them for the beginning of its name. */
+/** Matches indentation made of Unicode spaces, which YAML treats as part of the key. */
 const UNSEEN_MARGIN = /^[ -]*(?! )[\p{Zs}\p{Cf}]\s*[\w-]+:/mu
 
-/** Keys beside which nothing secret stands. */
+/** The keys whose values are not secret and may be quoted in messages. */
 const KNOWN_KEYS = new Set(
   (
     'global templates route routes receiver receivers name match match_re matchers continue group_by group_wait ' +
@@ -64,7 +67,7 @@ const KNOWN_KEYS = new Set(
     'time_intervals mute_time_intervals active_time_intervals webhook_configs email_configs send_resolved max_alerts'
   ).split(' '),
 )
-/** What a line at the wrong place leads to. */
+/** The finding codes that a misplaced line can cause. */
 const REFUSED: ReadonlySet<string> = new Set([
   'malformed',
   'key-unknown',
@@ -74,7 +77,10 @@ const REFUSED: ReadonlySet<string> = new Set([
 ])
 const MAX_EXPLAINED = 64 * 1024
 
-/** What is wrong, with the line to write. Alertmanager takes a text as it is, so what only looks right is wrong, too. */
+/**
+ * Explains a syntax error and suggests the correct line. Invisible characters are errors here, because Alertmanager
+ * does not normalize them.
+ */
 function explained(text: string, file: string, problems: readonly Problem[]): string {
   if (text.length > MAX_EXPLAINED) return formatProblems(problems)
   const judge = {
@@ -82,7 +88,10 @@ function explained(text: string, file: string, problems: readonly Problem[]): st
       const read = readDocument(changed, file, scalarOf)
       return { readable: read.document !== undefined, problems: read.problems }
     },
-    /** With what Alertmanager would refuse: a line may be YAML at many places, and belongs to one. */
+    /**
+     * This includes Alertmanager's own errors, because a line may be valid YAML at several indentations but correct at
+     * only one.
+     */
     load(changed: string) {
       const { document: source, problems: found } = readDocument(changed, file, scalarOf)
       if (source === undefined || found.length > 0) return { readable: source !== undefined, problems: found }
@@ -96,14 +105,16 @@ function explained(text: string, file: string, problems: readonly Problem[]): st
   }
   const unseen = judge.parse(asSeen(text)).problems.length === 0 ? unseenProblem(text, file, KNOWN_KEYS) : undefined
   if (unseen !== undefined) return formatProblems([unseen])
-  // The check itself reports the rest, once it can read the file.
+  // The remaining problems are reported by the check itself once the file parses.
   const problemsFound = explainSlips(text, { file, judge, knownKeys: KNOWN_KEYS }).filter(
     (problem) => problem.file !== undefined,
   )
   return formatProblems(problemsFound)
 }
 
-/** As it is written: gopkg.in/yaml.v2, which Alertmanager uses, keeps `0123` as text and takes `yes` for true. */
+/**
+ * Keeps unquoted scalars as written, because Alertmanager's gopkg.in/yaml.v2 treats `0123` as text and `yes` as true.
+ */
 function scalarOf({ value, source, type }: Parameters<ReadScalar>[0]): unknown {
   if (type !== 'PLAIN') return value
   const text = source ?? ''

@@ -2,7 +2,7 @@ import type { Argument, Command, Option } from 'commander'
 import type { Cli } from './cli.ts'
 import { buildProgram } from './program.ts'
 
-/** docs/cli.md, wholly: made from the same tree that parses the command line. */
+/** Renders docs/cli.md from the same command tree that parses the command line. */
 export function renderCliReference(): string {
   const program = buildProgram(NOWHERE)
   const lines = [
@@ -70,7 +70,7 @@ function section(command: Command, parent: string, depth: number): string[] {
   return lines
 }
 
-/** What `addHelpText` put behind the options: commander prints it, and exposes it in no other way. */
+/** Returns the text added by `addHelpText`. commander exposes it only by printing it. */
 function epilogue(command: Command): string {
   let printed = ''
   command.configureOutput({

@@ -5,12 +5,12 @@ import { buildProgram } from './program.ts'
 import { processTerminal, type Terminal } from './terminal.ts'
 import { helpText } from './text/help-text.ts'
 
-/** Where there is no edge; what is generated from it does not depend on the terminal either. */
+/** The width of the help if the output is not a terminal, which also keeps the generated docs stable. */
 const HELP_WIDTH = 80
 
 /**
- * Runs one command line (`argv` without the program itself) and answers the exit code. Sentences about what went wrong
- * are on standard error; nothing is thrown.
+ * Runs one command line (`argv` without the program name) and returns the exit code. It never throws, and errors go to
+ * standard error.
  */
 export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = process.env): Promise<number> {
   const terminal = processTerminal(env)
@@ -26,10 +26,10 @@ export async function runCli(argv: readonly string[], env: NodeJS.ProcessEnv = p
   }
   const program = buildProgram(cli)
   for (const command of everyCommand(program)) {
-    // Instead of ending the process, so that output that is still on its way arrives.
+    // Make commander throw instead of exiting, so that buffered output is not lost.
     command.exitOverride()
     command.configureHelp({ minWidthToWrap: 20 })
-    // What commander says of a command line holds words of it.
+    // commander's messages quote the user's arguments, so they must be sanitized too.
     command.configureOutput({
       getOutHelpWidth: () => terminal.columns() || HELP_WIDTH,
       getErrHelpWidth: () => terminal.columns() || HELP_WIDTH,
@@ -50,14 +50,14 @@ function everyCommand(command: Command): readonly Command[] {
 }
 
 function codeOf(error: unknown, terminal: Terminal): number {
-  // Help and version come as errors, too; commander has already said what there is to say.
+  // commander also throws for --help and --version, and has already printed its message.
   if (error instanceof CommanderError) return exitCode(error.exitCode === 0 ? 'ok' : 'usage')
   const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)
   terminal.err(`Internal error; please report this.\n${trace}`)
   return exitCode('software')
 }
 
-/** `status | head` is not an error, nor is a terminal that was closed (EIO). */
+/** Exits quietly if the output is closed, as with `status | head` (EPIPE) or a closed terminal (EIO). */
 function quietPipes(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {

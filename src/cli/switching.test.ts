@@ -30,8 +30,8 @@ function start(...args: string[]): CommandLine {
 
 const about = { host: 'pve2', intent: 'plan-9' }
 
-describe('switching by hand', () => {
-  it('says what will happen, orders it and prints each step until the end', async () => {
+describe('switching outlets manually', () => {
+  it('an outlets command announces the action, sends the request and prints each step', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
       daemon.report('cycle-planned', 'A power cycle of pve2 is planned.', about)
@@ -74,7 +74,7 @@ describe('switching by hand', () => {
     ['cycle-abandoned', 3],
     ['switched-on', 4],
     ['cycle-failed', 5],
-  ] as const)('ends with another code after %s', async (end, code) => {
+  ] as const)('an outlets command exits with a matching code after %s', async (end, code) => {
     daemon.answer = () => {
       daemon.report('cycle-planned', 'Planned.', about)
       daemon.report(end, 'The end.', about)
@@ -84,18 +84,18 @@ describe('switching by hand', () => {
     expect(daemon.orders).toMatchObject([{ target: 'strip/1' }])
   })
 
-  it('knows when there was nothing to do', async () => {
+  it('an outlets command ends if the outlet is already in the requested state', async () => {
     const line = start('outlets', 'on', 'pve2', '--yes')
     expect(await line.ended).toMatchObject({ code: 0, out: 'Recorded.\n' })
   })
 
-  it('orders nothing for a name that nobody has', async () => {
+  it('an outlets command sends no request for an unknown name', async () => {
     const { code, err } = await start('outlets', 'cycle', 'pve9', '--yes').ended
     expect([code, daemon.orders.length]).toEqual([1, 0])
     expect(err).toContain('hosts with a power device: pve1, pve2, pve3, pve4')
   })
 
-  it('shows a refusal', async () => {
+  it('an outlets command prints a refusal', async () => {
     daemon.answer = () => ({ ok: false, code: 'protected-outlet', sentence: 'Outlet 4 is protected.' })
     const { code, err } = await start('outlets', 'cycle', 'strip/4', '--yes').ended
     expect(code).toBe(1)
@@ -103,7 +103,7 @@ describe('switching by hand', () => {
     expect(err).toContain('Refused: Outlet 4 is protected.')
   })
 
-  it('warns of an outlet that bears another host’s name, as status does, and orders it all the same', async () => {
+  it('an outlets command warns about an outlet named after another host, but still sends the request', async () => {
     const pin = { device: 'strip', deviceId: '8006AF01', model: 'HS300(US)', at: daemon.clock }
     daemon.current = calm({ pins: { strip: { ...pin, aliases: { '0': 'pve1', '1': 'pve3 server' } } } })
     const sentence =
@@ -115,7 +115,7 @@ describe('switching by hand', () => {
     expect(err).toContain(`WARNING: ${sentence} Follow the cable first.`)
   })
 
-  it('follows a power operation over a restart of the watchdog', async () => {
+  it('an outlets command follows a power operation across a restart of the watchdog', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
       daemon.report('cycle-planned', 'Planned.', about)
@@ -138,14 +138,14 @@ describe('switching by hand', () => {
     await again.close()
   })
 
-  it('continues when the command is interrupted', async () => {
+  it('a power operation continues if the command is interrupted', async () => {
     daemon.answer = () => {
       daemon.current = cycling()
       return { ok: true, code: 'cycling', sentence: 'It begins.' }
     }
     const line = start('outlets', 'cycle', 'pve2', '--yes')
     await until(() => line.out.includes('It begins.'))
-    // The handler is in place once the first look has been answered.
+    // The signal handler is installed once the first poll has returned.
     await until(() => daemon.orders.length === 1)
     await call(served.socketPath, 'GET', '/api/v1/health')
     await new Promise((resolve) => setTimeout(resolve, 300))
@@ -158,7 +158,7 @@ describe('switching by hand', () => {
 })
 
 describe('watching', () => {
-  it('follows events over a restart, each once, until interrupted', async () => {
+  it('events --follow prints each event once across a restart, until interrupted', async () => {
     const line = start('events', '--follow', '--code', 'host-up')
     await until(() => daemon.listeners > 1)
     daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
@@ -186,7 +186,7 @@ describe('watching', () => {
     await again.close()
   })
 
-  it('draws the status again when it has changed', async () => {
+  it('status --watch redraws when the status changes', async () => {
     const line = start('status', '--watch')
     await until(() => line.out.includes('healthy'))
     daemon.current = cycling()
@@ -195,7 +195,7 @@ describe('watching', () => {
     expect(await line.ended).toMatchObject({ code: 0, err: '' })
   })
 
-  it('cluster --watch --json prints JSON also when there is nothing to show', async () => {
+  it('cluster --watch --json prints JSON even if there is nothing to show', async () => {
     const line = start('cluster', 'nowhere', '--watch', '--json')
     await until(() => line.out.includes('\n'))
     line.child.kill('SIGINT')
@@ -203,7 +203,7 @@ describe('watching', () => {
     expect(JSON.parse(line.out)).toEqual({ error: expect.stringContaining('cluster') })
   })
 
-  it('ends quietly when its reader goes away', async () => {
+  it('a command exits quietly when its output pipe is closed', async () => {
     const line = start('status', '--watch', '--json')
     await until(() => line.out.length > 0)
     line.child.stdout.destroy()

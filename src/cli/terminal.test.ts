@@ -18,7 +18,7 @@ describe.skipIf(reason)('on a terminal', () => {
   afterAll(() => served.close())
   const at = () => ['--state-directory', served.directory]
 
-  it('there are colours, and none with NO_COLOR', async () => {
+  it('output on a terminal is coloured unless NO_COLOR is set', async () => {
     const coloured = onTerminal(['status', ...at()])
     await coloured.ended
     expect(coloured.output()).toContain('\u001b[32mup')
@@ -28,7 +28,7 @@ describe.skipIf(reason)('on a terminal', () => {
     expect(plain.output()).not.toContain('\u001b[32m')
   })
 
-  it('a person is asked, and no is no', async () => {
+  it('answering no to a confirmation cancels the command', async () => {
     const line = onTerminal(['outlets', 'cycle', 'pve1', ...at()])
     await until(() => line.output().includes('Continue? [y/N]'))
     line.type('n\r')
@@ -37,7 +37,7 @@ describe.skipIf(reason)('on a terminal', () => {
     expect(daemon.orders).toEqual([])
   })
 
-  it('Ctrl-C at the question is no', async () => {
+  it('Ctrl-C at a confirmation cancels the command', async () => {
     const line = onTerminal(['outlets', 'cycle', 'pve1', ...at()])
     await until(() => line.output().includes('Continue? [y/N]'))
     line.type('\u0003')
@@ -45,7 +45,7 @@ describe.skipIf(reason)('on a terminal', () => {
     expect(daemon.orders).toEqual([])
   })
 
-  it('yes is yes', async () => {
+  it('answering yes to a confirmation sends the request', async () => {
     const line = onTerminal(['devices', 'accept', 'strip', ...at()])
     await until(() => line.output().includes('Continue? [y/N]'))
     line.type('y\r')
@@ -53,7 +53,7 @@ describe.skipIf(reason)('on a terminal', () => {
     expect(daemon.orders).toMatchObject([{ order: 'accept-device', device: 'strip' }])
   })
 
-  it('a password is asked for and not shown', async () => {
+  it('a password prompt does not echo the password', async () => {
     const strip = await ScriptedDevice.start()
     strip.credentials = { username: 'me@example.com', password: 'sesame-open' }
     const ports = ['--port', `${strip.httpPort}`, '--legacy-port', `${strip.legacyPort}`]
@@ -67,7 +67,7 @@ describe.skipIf(reason)('on a terminal', () => {
   })
 })
 
-it.skipIf(process.stdout.isTTY === true)('in a pipe there is no edge, unless the caller says where it is', () => {
+it.skipIf(process.stdout.isTTY === true)('output to a pipe is not wrapped unless COLUMNS is set', () => {
   const sizes = (env: NodeJS.ProcessEnv) => [processTerminal(env).columns(), processTerminal(env).rows()]
   expect(sizes({})).toEqual([0, 0])
   expect(sizes({ COLUMNS: '60', LINES: '30' })).toEqual([60, 30])

@@ -2,36 +2,37 @@ import { clip, cutBelow, wrapLines } from '../core/layout.ts'
 import { forTerminal } from './text/paint.ts'
 
 /**
- * Where a command's words go, and what can be shown there. All of them go through here: only the colours and the moves
- * of our own reach the terminal as such, whatever a device, a peer or a file has put into the text. Lines that are too
- * long for the terminal are broken between words; what is for programs is not touched.
+ * The output of a command. All text goes through here, so that escape sequences from a device, peer or file never reach
+ * the terminal. Long lines are wrapped between words, except in JSON.
  */
 export type Terminal = {
-  /** One line (or several) for whoever reads the result. */
+  /** Writes one or more lines to standard output. */
   out(text: string): void
-  /** The bare text, without a line end added. */
+  /** Writes text to standard output without wrapping it or adding a newline. */
   raw(text: string): void
-  /** A sentence for the person, apart from the result. */
+  /** Writes a message to standard error. */
   err(text: string): void
-  /** Draws a whole screen over the one before, as much as there is room for; without a text it is cleared. */
+  /** Redraws the whole screen, truncated to the terminal's height. Without `text` it clears the screen. */
   screen(text?: string): void
-  /** One line that the next one, or the next output, takes the place of. */
+  /** Writes a temporary status line, which the next output overwrites. */
   passing(text: string): void
-  /** Somebody looks at the output as it comes. */
+  /** True if standard output is a terminal. */
   readonly interactive: boolean
-  /** Somebody can be asked. */
+  /** True if the user can be prompted. */
   readonly canAsk: boolean
   readonly colour: boolean
-  /** 0 where there is no edge. */
+  /** Returns the width, or 0 if it is unlimited. */
   columns(): number
   rows(): number
 }
 
-/** Colours only on a terminal, never with NO_COLOR (https://no-color.org). */
+/**
+ * Returns the terminal of this process. Colour is used only on a TTY and never with NO_COLOR (https://no-color.org).
+ */
 export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal {
   const { stdout, stderr, stdin } = process
   const interactive = stdout.isTTY === true
-  // Without a terminal of its own a command is given its size, as by watch(1).
+  // Without a TTY, the size comes from COLUMNS and LINES, which watch(1) sets.
   const columns = () => (interactive ? (stdout.columns ?? 0) : sizeOf(env.COLUMNS))
   const rows = () => (interactive ? (stdout.rows ?? 0) : sizeOf(env.LINES))
   return {
@@ -43,7 +44,7 @@ export function processTerminal(env: NodeJS.ProcessEnv = process.env): Terminal 
       ),
     screen: (text) => {
       if (text === undefined) return void stdout.write('\u001b[2J')
-      // Home, the text with each line cleared behind it, then everything below: no flicker, unlike clearing first.
+      // Overwriting each line and then clearing the rest avoids the flicker of clearing the screen first.
       const shown = isJson(text) ? text : cutBelow(wrapLines(text, columns()), rows() - 1)
       stdout.write(`\u001b[H${forTerminal(shown).replaceAll('\n', '\u001b[K\n')}\u001b[K\n\u001b[J`)
     },
@@ -61,7 +62,7 @@ function sizeOf(text = ''): number {
   return /^[1-9]\d{0,3}$/.test(text) ? Number(text) : 0
 }
 
-/** No sentence starts with a bracket. */
+/** Detects JSON by its opening bracket, which no message starts with. */
 function isJson(text: string): boolean {
   return /^[{[]/.test(text)
 }

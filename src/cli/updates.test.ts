@@ -30,14 +30,14 @@ async function open<D extends FakeDaemon>(daemon: D) {
 
 const says = (exit: string, words: RegExp) => ({ exit, text: expect.stringMatching(words) })
 
-test('without the section every updates command says how to add it', async () => {
+test('without an `updates` section, every updates command explains how to add it', async () => {
   const { updates } = await open(new FakeDaemon())
   expect(await updates()).toEqual(says('ok', /add `updates: {}`/))
   for (const name of ['plan', 'run', 'pause', 'resume', 'abort'])
     expect(await updates(name)).toEqual(says('no', /add `updates: {}`/))
 })
 
-test('updates plan goes host by host and guest by guest, and fails where something speaks against it', async () => {
+test('updates plan lists each host and guest, and fails if anything blocks the update', async () => {
   const { daemon, updates } = await open(new UpdatingDaemon({ updates: { canary: { host: 'pve2' } } }))
   expect(await updates('plan')).toEqual(says('ok', /^An update of 3 hosts.*pve2 \(canary\).*gpu.*reboot pve2.*pve1: /s))
   expect(JSON.parse((await updates('plan', '--json')).text)).toEqual(daemon.night.plan())
@@ -47,7 +47,7 @@ test('updates plan goes host by host and guest by guest, and fails where somethi
   expect(against.text).not.toContain('\u001b')
 })
 
-test('updates run starts nothing unconfirmed, nor for an empty or unknown list of hosts', async () => {
+test('updates run starts nothing without confirmation, or for an empty or unknown list of hosts', async () => {
   const { daemon, updates } = await open(new UpdatingDaemon())
   expect(await updates('run')).toEqual(says('usage', /pve1, pve2 and pve3 will be updated.*--yes/s))
   expect(await updates('run', '--yes', '--only', '')).toEqual(says('usage', /^--only needs/))
@@ -89,7 +89,7 @@ test('status, metrics and history show host, step and time, and never count an i
   expect(await updates('history')).toEqual(says('ok', /cli:anna +aborted/))
 })
 
-test('updates status --watch follows an update, outlasts the watchdog, and with --json prints only JSON', async () => {
+test('updates status --watch follows an update, survives a stop of the watchdog, and with --json prints only JSON', async () => {
   const daemon = new UpdatingDaemon()
   const served = await serving(daemon)
   const watch = (...flags: string[]) => {

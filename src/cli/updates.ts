@@ -18,7 +18,7 @@ export type UpdateFlags = { readonly only?: readonly string[] } & { readonly [Na
 
 const PLAN_TIMEOUT_MS = 900_000
 const EVERY_MS = 1_000
-/** The watchdog is away while its own host reboots; a script must not wait for ever for one that stays away. */
+/** The watchdog is unreachable while its own host reboots, but a script must not wait forever for it to return. */
 const MAX_AWAY_MS = 1_800_000
 
 export async function status(cli: Cli, client: Client, flags: UpdateFlags): Promise<Exit> {
@@ -94,7 +94,7 @@ async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> 
   let waitsFor: string | undefined
   let awaySinceMs: number | undefined
   for (; !stop.aborted; await sleep(EVERY_MS, stop)) {
-    // In this order, so that the events include all that led to the state.
+    // Fetch the state first, so that the events include everything that led to it.
     const reply = await client.call('updates')
     const news = await client.call('events', { query: { after, limit: MAX_EVENTS } })
     const live = reply.ok ? reply.value.run : undefined
@@ -113,7 +113,7 @@ async function follow(cli: Cli, client: Client, afterId: number): Promise<Exit> 
       cli.terminal.out(`\n${renderUpdateRun(live, canvasOf(cli.terminal))}`)
       return live.state === 'finished' ? 'ok' : 'no'
     }
-    // The events carry the watchdog's time, which in the lab runs faster than ours.
+    // Use the watchdog's clock, as the events do. In the lab it runs faster than real time.
     const now = new Date(Date.parse(live.started.at) + live.started.agoMs).toISOString()
     if (live.code !== undefined && live.code !== waitsFor) print(now, live.sentence)
     waitsFor = live.code

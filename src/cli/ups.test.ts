@@ -20,7 +20,7 @@ afterEach(() => {
 
 const command = (...args: readonly string[]) => run(['--state-directory', served.directory, ...args])
 
-/** A night up to some second of a power failure. */
+/** Simulates a power failure up to the given second. */
 function shown(seconds: number, isBack = false): PowerNight {
   const night = new PowerNight({
     world: { hosts: [{ name: 'pve1' }, { name: 'pve2' }], guests: [{ id: 'qemu/100', host: 'pve2', stopS: 60 }] },
@@ -37,14 +37,14 @@ function shown(seconds: number, isBack = false): PowerNight {
   return night
 }
 
-test('without a UPS it says where to begin', async () => {
+test('ups explains how to get started if no UPS is configured', async () => {
   expect(await command('ups', 'status')).toMatchObject({
     code: 0,
     out: 'No UPS is configured. See docs/power-management-setup.md.\n',
   })
 })
 
-test('on battery it shows each UPS, each stage, each host, and what happened last', async () => {
+test('ups status on battery shows each UPS, stage and host, and the latest events', async () => {
   shown(330)
   const { out, code } = await command('ups', 'status')
   expect(code).toBe(0)
@@ -55,7 +55,7 @@ test('on battery it shows each UPS, each stage, each host, and what happened las
   expect(out).toContain('Stage secondaries begins')
 })
 
-test('postpone says how far it went, and the status and the plan show the new time', async () => {
+test('ups postpone reports the actual delay, and ups status and ups plan show the new time', async () => {
   const night = shown(120)
   const { daemon } = served
   vi.spyOn(daemon, 'order').mockImplementation(async (order) => {
@@ -80,7 +80,7 @@ test('postpone says how far it went, and the status and the plan show the new ti
   expect(await command('ups', 'postpone', 'soon')).toMatchObject({ code: 64 })
 })
 
-test('it is JSON for programs', async () => {
+test('ups status --json prints JSON', async () => {
   shown(330)
   const answer = JSON.parse((await command('ups', 'status', '--json')).out)
   expect(answer).toMatchObject({
@@ -90,7 +90,7 @@ test('it is JSON for programs', async () => {
   expect(answer.units[0]).toMatchObject({ name: 'rack', supply: 'battery', heard: true, status: ['OB'] })
 })
 
-test('what is over is a report', async () => {
+test('ups history shows the report of a past power failure', async () => {
   expect((await command('ups', 'history')).out).toBe('No power failure is on record.\n')
   shown(900, true)
   const { out } = await command('ups', 'history')
@@ -98,14 +98,14 @@ test('what is over is a report', async () => {
   expect(out).toContain('Everything that ran before runs again.')
 })
 
-test('a word of upsmon makes it look', async () => {
+test('ups notify makes the watchdog poll the UPS', async () => {
   let looks = 0
   Object.assign(served.daemon, { upsControl: () => ({ look: () => (looks += 1) }) })
   expect(await command('ups', 'notify', 'UPS rack@localhost on battery')).toMatchObject({ code: 0, out: '' })
   expect(looks).toBe(1)
 })
 
-test('the plan is shown with its times, its votes, and what it is reckoned from', async () => {
+test('ups plan shows its times, votes and assumptions', async () => {
   shown(0, true)
   const { out, code } = await command('ups', 'plan')
   expect(code).toBe(0)
@@ -117,7 +117,7 @@ test('the plan is shown with its times, its votes, and what it is reckoned from'
   expect(out).toContain('Assumptions\n  - mains is back 5 min after the last shutdown')
 })
 
-test('the plan assumes what its options say, and says what is in its way', async () => {
+test('ups plan applies the assumptions in its options, and reports risks', async () => {
   shown(0, true)
   const { out } = await command('ups', 'plan', '--mains-back-after', '3m', '--json')
   expect(JSON.parse(out)).toMatchObject({ ends: 'over', mainsBackAfterMs: 180_000, risks: [] })
@@ -136,14 +136,14 @@ test('the plan assumes what its options say, and says what is in its way', async
   expect(short.out).toContain('1 min, power lost')
 })
 
-test('on mains a UPS is one line, without a status that only repeats it', async () => {
+test('ups status on mains shows one line per UPS, without a redundant status', async () => {
   shown(0, true)
   const { out } = await command('ups', 'status')
   expect(out).toMatch(/^UPS .*\nrack {2}mains .*\n$/)
   expect(out).not.toContain('STATUS')
 })
 
-test('routine steps of the plan are in its JSON only', async () => {
+test('ups plan shows routine steps only in its JSON', async () => {
   shown(0, true)
   const { out } = await command('ups', 'plan')
   const json = (await command('ups', 'plan', '--json')).out
@@ -154,12 +154,12 @@ test('routine steps of the plan are in its JSON only', async () => {
   expect(out.match(/Quorum is lost/g)).toHaveLength(1)
 })
 
-test('a plan can be made of a file', async () => {
+test('ups plan can read the situation from a file', async () => {
   shown(0, true)
   const file = join(served.directory, 'night.json')
   writeFileSync(file, JSON.stringify(situationOf(served.daemon.current, served.daemon.clock)))
   expect((await command('ups', 'plan', file)).out).toContain('If mains failed now')
-  // An option of several names takes all that follows.
+  // A variadic option consumes all following arguments.
   expect((await command('ups', 'plan', '--ups', 'rack', file)).out).toContain('If mains failed now')
   expect((await command('ups', 'plan', '--ups', 'attic', file)).err).toBe('No UPS is called attic. Configured: rack.\n')
   writeFileSync(file, '{}')
@@ -168,7 +168,7 @@ test('a plan can be made of a file', async () => {
   expect((await command('ups', 'plan', file)).err).toContain('ENOENT')
 })
 
-test('a rehearsal says of each part whether it could be done', async () => {
+test('ups rehearse reports for each part of the plan whether it would work', async () => {
   shown(0, true)
   const parts = [
     { about: 'rack', result: 'ok', sentence: 'It is responding: OL.' },
@@ -184,7 +184,7 @@ test('a rehearsal says of each part whether it could be done', async () => {
   expect(json).toMatchObject({ parts, plan: { ends: 'over' } })
 })
 
-test('a battery is tested by a command that its UPS knows', async () => {
+test('ups test uses a command that the UPS supports', async () => {
   shown(0, true)
   const asked: string[] = []
   let known = ['beeper.toggle', 'test.battery.start.quick', 'test.battery.start.deep']
@@ -211,7 +211,7 @@ test('a battery is tested by a command that its UPS knows', async () => {
   expect(asked).toEqual(['rack test.battery.start.quick', 'rack test.battery.start.deep', 'rack test.battery.start'])
 })
 
-test('a variable is set, and everything is ordered down only when that is meant', async () => {
+test('ups set changes a variable, and ups fsd requires confirmation', async () => {
   shown(0, true)
   const asked: string[] = []
   const answer =
@@ -229,7 +229,7 @@ test('a variable is set, and everything is ordered down only when that is meant'
   expect(asked).toEqual(['set rack battery.charge.low 30', 'set rack ups.colour red', 'fsd rack'])
 })
 
-test('where no UPS is configured none is asked', async () => {
+test('the ups commands send nothing to upsd if no UPS is configured', async () => {
   Object.assign(served.daemon, { upsControl: () => undefined })
   expect(await command('ups', 'rehearse')).toMatchObject({ code: 1, err: 'No UPS is configured.\n' })
   for (const name of ['plan', 'test']) expect((await command('ups', name)).err).toContain('No UPS is configured')

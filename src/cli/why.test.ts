@@ -77,7 +77,7 @@ beforeEach(() => {
 const why = (...args: string[]) => run(['why', ...args, '--state-directory', served.directory])
 
 describe('why NODE', () => {
-  it('ends with 0 where the cause is known, with 1 where it is not, and says what was found', async () => {
+  it('why prints its verdict, and exits with 0 if the cause is known and 1 if not', async () => {
     const newest = await why('pve2')
     expect([newest.code, newest.err]).toEqual([0, ''])
     expect(newest.out).toContain('quorum-loss-fence, certain; down for 3m0s')
@@ -90,7 +90,7 @@ describe('why NODE', () => {
     expect(JSON.parse(json.out)).toMatchObject({ cluster: 'home', node: 'pve2', host: 'pve2' })
   })
 
-  it('says why there is no answer', async () => {
+  it('why reports an unknown node or reboot', async () => {
     expect(await why('pve9')).toEqual({ code: 1, out: '', err: 'No node of a Proxmox cluster is called pve9.\n' })
     expect(await why('pve2', '--boot', '-9')).toEqual({ code: 1, out: '', err: 'Only 3 reboots of pve2 are known.\n' })
     const { reboots: answer } = daemon
@@ -108,14 +108,14 @@ describe('why NODE', () => {
     [['pve2', '--boot', '-99']],
     [['pve2', '--current', 'x']],
     [['--netconsole', 'x']],
-  ])('asks nobody for %j', async (args) => {
+  ])('why %j is a usage error and sends no request', async (args) => {
     expect(await why(...args)).toMatchObject({ code: 64, out: '' })
     expect(daemon.asked).toEqual([])
   })
 })
 
 describe('the API', () => {
-  it('shows reboots on the socket, and to other machines only with a login', async () => {
+  it('the API serves reboots on the socket, and to other machines only with a login', async () => {
     const { status, body } = await call(served.socketPath, 'GET', '/api/v1/nodes/home%2Fpve2/reboots?boot=-2')
     expect(status).toBe(200)
     expect(reboots.parse(body)).toMatchObject({ reboots: [{ boot: -2, cause: 'abrupt-undetermined' }] })
@@ -130,7 +130,7 @@ describe('why --journal', () => {
   const files = (name: string, ...args: string[]) =>
     run(['why', '--journal', recorded(name, 'prev.txt'), '--current', recorded(name, 'cur.txt'), ...args])
 
-  it('judges files without any watchdog', async () => {
+  it('why --journal works without a running watchdog', async () => {
     expect(await files('recorded-mux-sigkill')).toMatchObject({
       code: 0,
       err: '',
@@ -141,7 +141,7 @@ describe('why --journal', () => {
     expect(json).toMatchObject({ node: 'pve1', cause: 'abrupt-undetermined', missing: expect.arrayContaining([]) })
   })
 
-  it('takes what netconsole heard, and the name that is given', async () => {
+  it('why --journal uses the netconsole log and the given node name', async () => {
     const heard = join(directory, 'netconsole.log')
     writeFileSync(heard, '6,470,1,-;x\r\n2,471,28773688,-;softdog: Initiating system reboot\r\n')
     const { code, out } = await files('recorded-powercut', '--netconsole', heard, 'web')
@@ -149,7 +149,7 @@ describe('why --journal', () => {
     expect(out).toContain('netconsole  2,471,28773688,-;softdog: Initiating system reboot')
   })
 
-  it('finds the boots in a whole journal on standard input', async () => {
+  it('why --journal finds the boots in a whole journal on standard input', async () => {
     const command = new CommandLine(['why', '--journal', '-'])
     expect(await command.ended).toMatchObject({ code: 1, err: expect.stringContaining('standard input holds no line') })
     const whole = join(directory, 'whole.txt')
@@ -161,7 +161,7 @@ describe('why --journal', () => {
     })
   })
 
-  it('says which file cannot be read', async () => {
+  it('why --journal names the file that cannot be read', async () => {
     expect(await run(['why', '--journal', '/nonexistent/prev.txt'])).toEqual({
       code: 1,
       out: '',
@@ -175,7 +175,7 @@ describe('why --journal', () => {
   })
 })
 
-describe('what a person reads', () => {
+describe('rendering of a reboot', () => {
   const zone = process.env.TZ
   beforeAll(() => {
     process.env.TZ = 'UTC'
@@ -190,11 +190,11 @@ describe('what a person reads', () => {
   it.each([
     ['why-fence', -1],
     ['why-undetermined', -2],
-  ])('%s', async (name, boot) => {
+  ])('the screen %s matches its golden file', async (name, boot) => {
     await expect(atEveryWidth((canvas) => text(boot, canvas))).toMatchFileSnapshot(golden(name))
   })
 
-  it('takes nothing from a journal as a command to the terminal', () => {
+  it('escape sequences from a journal are neutralized', () => {
     const verdict = { ...verdictOf('recorded-powercut'), lines: [{ source: 'previous' as const, text: 'x\u001b[2Jy' }] }
     const shown = text(-1, { paint: painter(false), columns: 0 }, { ...ALL, reboots: [known(-1, 0, verdict)] })
     expect(shown).not.toContain('\u001b')

@@ -7,7 +7,7 @@ import { run } from '../../test/faces/command-line.ts'
 import { createLog } from '../app/log.ts'
 import { forTerminal, painter } from './text/paint.ts'
 
-/** Clears the screen in the 7-bit and the 8-bit way, writes over its own line, and turns the direction. */
+/** This text clears the screen (7-bit and 8-bit), overwrites its own line and reverses the text direction. */
 const EVIL = 'a\u001b[2Jb\u009b2Jc\rd\u202ee'
 const SHOWN = 'a\\u001b[2Jb\\u009b2Jc\\u000dd\\u202ee'
 
@@ -26,17 +26,17 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true })
 })
 
-describe('what others wrote never commands a terminal', () => {
-  it('in an error that the socket answers', async () => {
+describe('untrusted text', () => {
+  it('escape sequences in an error from the socket are neutralized', async () => {
     expect(await run(['status', '--state-directory', directory])).toEqual({ code: 69, out: '', err: `${SHOWN}\n` })
   })
 
-  it('in a complaint about the command line', async () => {
+  it('escape sequences in a usage error are neutralized', async () => {
     const { code, err } = await run(['status', `--${EVIL}`])
     expect([code, err.split('\n')[0]]).toEqual([64, `error: unknown option '--${SHOWN}'`])
   })
 
-  it('in a colour: only our own are shown as such', () => {
+  it('only our own colour codes reach the terminal', () => {
     const text = `${painter(true)('green', 'up')} \u001b[31mdown\u001b[0m`
     expect(forTerminal(text)).toBe('\u001b[32mup\u001b[0m \\u001b[31mdown\\u001b[0m')
   })
@@ -44,7 +44,7 @@ describe('what others wrote never commands a terminal', () => {
   it.each([
     ['for a machine', false],
     ['for a person', true],
-  ])('in the log %s', (_, isTTY) => {
+  ])('escape sequences are neutralized in the log %s', (_, isTTY) => {
     const written: string[] = []
     const stream = { isTTY, write: (text: string) => written.push(text) } as unknown as NodeJS.WriteStream
     createLog('info', stream).info({ ups: EVIL }, `upsd says: ${EVIL}`)

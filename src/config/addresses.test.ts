@@ -10,4 +10,4 @@ it.each([
   ['::1', ['::1'], false],
   ['pve1.lan', ['192.168.1.5'], false],
   ['192.168.1.5', ['garbage', ''], false],
-])('%s of %j: %s', (address, own, expected) => expect(isOwnAddress(address, own)).toBe(expected))
+])('isOwnAddress(%s, %j) is %s', (address, own, expected) => expect(isOwnAddress(address, own)).toBe(expected))

@@ -11,8 +11,8 @@ function isLoopback(address: string): boolean {
 }
 
 /**
- * Whether `address` is one of this machine's own. Loopback is nobody's in particular (the lab's hosts live there), and
- * names are not looked up: the answer may not depend on a name server.
+ * Reports whether `address` belongs to this machine. Loopback addresses do not count, because the lab's hosts use them.
+ * Host names are not resolved, so that the result never depends on DNS.
  */
 export function isOwnAddress(address: string, ownAddresses: readonly string[]): boolean {
   const family = isIP(address)
@@ -27,8 +27,8 @@ export function isOwnAddress(address: string, ownAddresses: readonly string[]): 
 }
 
 /**
- * By which probe the default gateway is asked where no reference is configured; undefined where it is not: one is
- * configured, no host is asked by ICMP, the gateway is itself a host, or it lies on the way to none.
+ * Returns the probe to use for the default gateway when no reference is configured. Returns undefined if a reference is
+ * configured, no host uses ICMP, the gateway is itself a host, or all hosts are on loopback.
  */
 export function standInProbe(
   { references, hosts }: Configuration,

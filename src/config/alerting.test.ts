@@ -28,8 +28,8 @@ const CHANNELS = `channels:
   - { name: phone, type: pager, number: "1", rate: { burst: 5, every: 2s }, local: true }
 `
 
-describe('the alert path in the configuration', () => {
-  it('has defaults for everything', () => {
+describe('the alerting configuration', () => {
+  it('every alerting setting has a default', () => {
     const { alerting } = accepted('')
     expect(alerting).toMatchObject({ channels: [], heartbeats: [], expectations: [] })
     expect(alerting.hooks).toBeUndefined()
@@ -42,7 +42,7 @@ describe('the alert path in the configuration', () => {
     })
   })
 
-  it('keeps what belongs to every channel apart from the settings of its type', () => {
+  it('the common keys of a channel are separated from the settings of its type', () => {
     expect(accepted(CHANNELS).alerting.channels).toMatchObject([
       { name: 'chat', type: 'chat' },
       {
@@ -56,7 +56,7 @@ describe('the alert path in the configuration', () => {
     expect(Object.keys(accepted(CHANNELS).alerting.channels[1]?.settings as object)).toEqual(['number', 'timeout'])
   })
 
-  it('takes a channel as one URL, which is a secret', () => {
+  it('a channel can be given as a single secret URL', () => {
     const { channels } = accepted('channels: [{ name: chat, type: url, url: { env: CHAT_URL } }]').alerting
     expect(secretsOf(channels[0]?.settings).map(({ path }) => path)).toEqual(['url'])
     expect(refused('channels: [{ name: chat, type: url, url: "discord://token@id" }]')[0]).toContain(
@@ -64,7 +64,7 @@ describe('the alert path in the configuration', () => {
     )
   })
 
-  it('reads receivers, routes and times of day', () => {
+  it('receivers, routes and times of day are parsed', () => {
     const { alerts } = accepted(`${CHANNELS}alerts:
   receivers:
     - { name: ops, chain: [[chat, phone], phone], escalateAfter: 10m, until: acknowledged }
@@ -89,7 +89,7 @@ describe('the alert path in the configuration', () => {
     expect(alerts.drill).toEqual({ everyMs: 86_400_000, atMinute: 540 })
   })
 
-  it('makes addresses watched from outside hosts that are only watched', () => {
+  it('addresses under deadman.probe become hosts that are only monitored', () => {
     const { hosts } = accepted('deadman: { probe: [{ name: site, address: home.example.org }] }')
     expect(hosts[1]).toMatchObject({ name: 'site', cluster: 'outside', levels: [], channels: [{ name: 'https:8006' }] })
   })
@@ -116,12 +116,12 @@ describe('the alert path in the configuration', () => {
       'channels: [{ name: chat, type: chatt, webhook: { env: A } }]',
       'there is no such type: one of url, chat, pager is expected',
     ],
-  ])('refuses %s', (text, message) => {
+  ])('the alerting configuration %s is rejected', (text, message) => {
     expect(refused(text).join('\n')).toContain(message)
   })
 })
 
-describe('the policy of the alert path', () => {
+describe('the alert policy', () => {
   const channel = (name: string) => ({
     name,
     type: 'chat',
@@ -130,13 +130,13 @@ describe('the policy of the alert path', () => {
     rate: { burst: 1, refillMs: 1 },
   })
 
-  it('notifies everybody at once where nobody is named', () => {
+  it('all channels are notified at once if no receiver is configured', () => {
     const policy = toAlertPolicy(accepted('').alerting, [channel('a'), channel('b')])
     expect(policy.receivers).toMatchObject([{ name: 'everybody', chain: [['a', 'b']] }])
     expect(policy.routes).toMatchObject([{ matchers: [], severities: [], receivers: ['everybody'], goOn: false }])
   })
 
-  it('sends what no route takes to the first receiver', () => {
+  it('an alert that matches no route goes to the first receiver', () => {
     const { alerting } = accepted(`${CHANNELS}alerts:
   receivers: [{ name: ops, chain: [chat] }, { name: me, chain: [phone] }]
   routes: [{ match: [a=b], receivers: [me] }]
@@ -145,10 +145,10 @@ describe('the policy of the alert path', () => {
   })
 })
 
-describe('risks of the alert path', () => {
+describe('alerting risks', () => {
   const codes = (text: string) => risks(accepted(text)).map(({ code }) => code)
 
-  it('warns of acting with nobody to notify, with one way only, and with nobody outside', () => {
+  it('mode act is a risk with no channel, a single channel or no heartbeat', () => {
     expect(codes('mode: act')).toContain('acting-untold')
     expect(codes('mode: dry-run')).not.toContain('acting-untold')
     const one = codes('mode: act\nchannels: [{ name: chat, type: chat, webhook: { env: A } }]')
@@ -157,13 +157,13 @@ describe('risks of the alert path', () => {
     for (const code of ['acting-untold', 'one-channel', 'nobody-outside']) expect(good).not.toContain(code)
   })
 
-  it('warns of critical alerts that go to nobody and of channels in no chain', () => {
+  it('unrouted critical alerts and channels in no chain are risks', () => {
     expect(codes('alerts: { routes: [{ receivers: [] }] }')).toContain('critical-to-nobody')
     expect(codes('alerts: { routes: [{ severity: [info], receivers: [] }] }')).not.toContain('critical-to-nobody')
     expect(codes(`${CHANNELS}alerts: { receivers: [{ name: ops, chain: [chat] }] }`)).toContain('channel-unused')
   })
 
-  it('looks for every secret', () => {
+  it('missing secrets of channels and heartbeats are reported', () => {
     const missing = risks(accepted(`${CHANNELS}heartbeats: [{ name: hc, type: ping, url: { env: NO_SUCH } }]`), {
       revealSecrets: true,
     })

@@ -4,7 +4,7 @@ import { receiver, route } from './schema/alerts.ts'
 import type { ParsedChannel } from './schema/channels.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 
-/** The alert path as it was configured. `settings` are the output of the integration's own schema. */
+/** The alerting configuration. The `settings` of each entry are parsed by the integration's own schema. */
 export type AlertingConfiguration = Pick<ParsedFile, 'alerts' | 'hooks' | 'relay'> & {
   readonly channels: readonly ChannelConfiguration[]
   readonly heartbeats: readonly HeartbeatConfiguration[]
@@ -44,8 +44,8 @@ function heartbeatOf(parsed: unknown) {
 }
 
 /**
- * A dead host inhibits alerts of what depends on it: its guests and services, by whatever label they name it. What is
- * said of its power is not inhibited: that is what is being done about it.
+ * A dead host inhibits the alerts of its guests and services, whichever label they use for the host. Alerts about the
+ * host's power are not inhibited, because they report the recovery.
  */
 const DEAD_HOST: InhibitionPolicy = {
   source: ['alertname=~"ProxmoxHostDown|ProxmoxHostWedged|PveNodeOffline"'],
@@ -53,7 +53,7 @@ const DEAD_HOST: InhibitionPolicy = {
   equal: ['host', 'host=node', 'host=instance', 'host=hostname'],
 }
 
-/** What deciding about alerts needs of a configuration. `channels` say what their integrations are. */
+/** Builds the alert policy from the configuration. `channels` describes the integration behind each channel. */
 export function toAlertPolicy(configuration: AlertingConfiguration, channels: readonly ChannelPolicy[]): AlertPolicy {
   const { sender, drill, inhibit, disable, ...alerts } = configuration.alerts
   const [first = everybody(channels), ...others] = alerts.receivers
@@ -68,7 +68,10 @@ export function toAlertPolicy(configuration: AlertingConfiguration, channels: re
   })
 }
 
-/** The receiver where none is configured: every channel at once, be they none or more than a written chain may have. */
+/**
+ * Returns the default receiver, which notifies all channels at once. It bypasses the schema's limits on chains, since
+ * there may be no channels or very many.
+ */
 function everybody(channels: readonly ChannelPolicy[]) {
   const defaults = receiver.parse({ name: 'everybody', chain: ['any'] })
   return { ...defaults, chain: channels.length === 0 ? [] : [channels.map(({ name }) => name)] }

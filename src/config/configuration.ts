@@ -17,14 +17,15 @@ import { resolveUpdates, updatesFindings } from './updates.ts'
 import { resolveUps } from './ups.ts'
 import { formatDuration } from './values.ts'
 
-/** The cluster of addresses that the dead man’s switch watches. */
+/** The cluster name given to the addresses under `deadman.probe`. */
 const OUTSIDE = 'outside'
 
 export type Resolved = { readonly configuration: Configuration; readonly findings: readonly Finding[] }
 
 /**
- * From the validated file to the configuration: defaults that depend on other values, probe names, levels. The
- * findings are what only shows once the values are known: two probes of one name, a round shorter than its probes.
+ * Turns the validated file into the configuration by computing dependent defaults, probe names and power levels. It
+ * also reports the errors that need the final values, such as duplicate probes or an interval shorter than a probe's
+ * timeout.
  */
 export function resolveConfiguration(
   parsed: ParsedFile,
@@ -33,7 +34,7 @@ export function resolveConfiguration(
   file?: string,
 ): Resolved {
   const watched: Watched[] = []
-  // A probe that is only named is the same for every host.
+  // A probe given only by name is identical for every host, so it is resolved once.
   const known = new Map<ProbeEntry, ProbeConfiguration>()
   const probesOf: ProbesOf = (entries, path) => {
     const probes = entries.map((entry) => {
@@ -59,7 +60,7 @@ export function resolveConfiguration(
 
 type ProbesOf = (entries: readonly ProbeEntry[], path: Path) => readonly ProbeConfiguration[]
 
-/** Whatever is not named here passes through as the schema gives it. */
+/** Builds the configuration. Sections that are not mentioned here pass through unchanged. */
 export function configurationOf(parsed: ParsedFile, registries: Registries, probesOf: ProbesOf, file?: string) {
   const { channels, alerts, hooks, relay, heartbeats, deadman, guests, ...sections } = parsed
   const { rounds, recovery, http } = sections
@@ -67,9 +68,9 @@ export function configurationOf(parsed: ParsedFile, registries: Registries, prob
   const tls = http.tls && { certificateFile: absolute(http.tls.certificateFile), keyFile: absolute(http.tls.keyFile) }
   return {
     ...sections,
-    /** Undefined where the environment alone gave the configuration. */
+    /** The configuration file, or undefined if the configuration came from the environment alone. */
     file,
-    /** Absolute. */
+    /** The absolute path of the state directory. */
     stateDirectory: absolute(parsed.stateDirectory),
     http: tls === undefined ? http : { ...http, tls },
     images: parsed.images && { ...parsed.images, paths: parsed.images.paths.map(absolute) as readonly string[] },
@@ -110,9 +111,9 @@ function hostOf(
   const { probes, power, fallback, offHoldMs = recovery.offHoldMs, bootGraceMs, onWedged, ...rest } = host
   const levels = [power, fallback].filter((level) => level.length > 0).map((level) => level.map(refOf))
   return {
-    /** Its probes, under the name that they have in the policy. */
+    /** The host's probes. The policy calls them `channels`. */
     channels: resolved,
-    /** First choice, then fallback; empty where the host is only watched. */
+    /** The primary outlets, then the fallback. The list is empty if the host is only monitored. */
     levels: levels as readonly (readonly DeviceRef[])[],
     offHoldMs,
     bootGraceMs: bootGraceMs ?? recovery.bootGraceMs ?? offHoldMs,
@@ -121,7 +122,7 @@ function hostOf(
   } as const
 }
 
-/** Addresses that are watched from outside are hosts with every default, in a cluster of their own. */
+/** Turns the addresses under `deadman.probe` into hosts with default settings, in a cluster of their own. */
 function outsideHosts({ probe }: ParsedFile['deadman'], { probes }: Registries) {
   if (probe.length === 0) return []
   const schema = hostSchema(probes)
@@ -155,7 +156,7 @@ function repeatedProbes({ probes, path }: Watched): Finding[] {
 
 type Slowest = { readonly ms: number; readonly name: string; readonly path: Path }
 
-/** All probes of a round run together, so the slowest alone says how long it takes. */
+/** Returns the slowest probe. All probes run concurrently, so it determines how long a round takes. */
 function slowestProbe(watched: readonly Watched[], { probes }: Registries): Slowest | undefined {
   let slowest: Slowest | undefined
   for (const { probes: own, path } of watched) {
@@ -184,20 +185,20 @@ function deviceOf(parsed: unknown, { drivers }: Registries) {
   return {
     name,
     driver,
-    /** What is spoken to, such as its address; empty where the driver has nothing of the kind. */
+    /** Identifies the physical device, usually by its address. It is empty if the driver has no such setting. */
     endpoint: declaration.endpoint(settings),
-    /** The output of the driver's own schema: only its driver knows what is in it. */
+    /** The settings as parsed by the driver's schema. They are opaque to all other code. */
     settings: settings as unknown,
     slowestCommandMs: declaration.slowestCommandMs(settings),
     secretInClear: declaration.secretInClear?.(settings),
-    /** Those that were listed; `toPolicy` adds those that hosts use. */
+    /** The outlets listed in the file. `toPolicy` adds those that hosts use. */
     outlets,
   } as const
 }
 
 /**
- * A configuration that was accepted, in the program's units. Its fields are declared in `schema/`; `resolve.ts` adds those
- * that follow from others. Secrets are references (`Secret`), never values.
+ * A validated configuration in internal units, such as milliseconds. Its fields are declared in `schema/`, and
+ * `resolve.ts` adds the derived ones. Secrets are held as references (`Secret`), never as values.
  */
 export type Configuration = ReturnType<typeof configurationOf>
 
@@ -205,9 +206,9 @@ export type HostConfiguration = Configuration['hosts'][number]
 
 export type PowerDeviceConfiguration = Configuration['powerDevices'][number]
 
-/** One probe of one host. `settings` is the output of the kind's own schema: only its kind knows what is in it. */
+/** One probe of one host. `settings` is parsed by the probe's own schema and is opaque to all other code. */
 export type ProbeConfiguration = {
-  /** Unique within the host: the kind, with the port where it has one, such as `https:8006`. */
+  /** The probe kind, followed by the port if there is one, such as `https:8006`. It is unique within the host. */
   readonly name: string
   readonly kind: string
   readonly settings: unknown

@@ -1,4 +1,4 @@
-/** `Value` where it has no field that `Type` lacks, at any depth. */
+/** Resolves to `Value` only if it has no field, at any depth, that `Type` lacks. */
 type Exact<Value, Type> = Value extends readonly (infer Item)[]
   ? readonly Exact<Item, Type extends readonly (infer Wanted)[] ? Wanted : never>[]
   : Value extends object
@@ -9,12 +9,12 @@ type Exact<Value, Type> = Value extends readonly (infer Item)[]
       }
     : Value
 
-/** Where the compiler names this, add the field to the core's type, or take it out before the rest is passed on. */
+/** If a compiler error mentions this type, add the field to the core's type or remove it before spreading the rest. */
 type NotInThePolicyType = { readonly notInThePolicyType: never }
 
 /**
- * Sections of the file are spread into policies, and the compiler lets a spread carry fields that the type does not have.
- * Through this it does not: a policy is exported in situation files, so nothing may get into one unnoticed.
+ * Rejects extra fields at compile time, which TypeScript allows in a spread. Configuration sections are spread into
+ * policies, and policies are exported in situation files, so no field may end up in one unnoticed.
  */
 export function exactly<Type>() {
   return <Value extends Type>(value: Value & Exact<Value, Type>): Type => value

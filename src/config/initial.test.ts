@@ -30,7 +30,7 @@ const OUTLETS = [
 ] as const
 
 describe('renderInitialConfiguration', () => {
-  it('maps what is known and leaves the rest as comments', () => {
+  it('the initial configuration maps known hosts and comments out the rest', () => {
     const { text, configuration } = load({
       devices: [{ ...kasa('192.168.1.205', 'me@example.com'), model: 'HS300(US)', outlets: OUTLETS }],
       addresses: { 'pve 1': '192.168.1.105', PVE2: '192.168.1.106', NAS: 'not an address' },
@@ -47,11 +47,11 @@ describe('renderInitialConfiguration', () => {
     expect(text.startsWith('# yaml-language-server: $schema=')).toBe(true)
   })
 
-  it('can be loaded with nothing known', () => {
+  it('the initial configuration loads even if no host is known', () => {
     expect(load({ devices: [{ ...kasa('strip.lan'), outlets: [] }] }).configuration.hosts).toEqual([])
   })
 
-  it('becomes a working file by taking the comment signs away', () => {
+  it('the initial configuration works once its lines are uncommented', () => {
     const text = renderInitialConfiguration({ devices: [{ ...kasa('10.0.0.5'), outlets: OUTLETS }] })
     const filled = text
       .replaceAll(/^( *)# (- name:| {2}address:| {2}probes:| {2}power:)/gm, '$1$2')
@@ -62,7 +62,7 @@ describe('renderInitialConfiguration', () => {
     expect(hosts.map(({ name }) => name)).toEqual(['pve-1', 'pve2', 'outlet-3', 'nas', 'NAME'])
   })
 
-  it('lets nothing that a device says break out of its comment', () => {
+  it('text from a device cannot escape its comment in the initial configuration', () => {
     const outlet = fc.record({
       outlet: fc.oneof(fc.nat({ max: 9 }).map(String), fc.string({ minLength: 1, maxLength: 12 })),
       alias: fc.string({ unit: 'binary', maxLength: 40 }),

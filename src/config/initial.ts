@@ -6,7 +6,7 @@ import { entryName, isNetworkAddress } from './values.ts'
 export type InitialOutlet = {
   readonly outlet: string
   readonly alias?: string
-  /** The host that it is known to feed. */
+  /** The host that the outlet is known to power. */
   readonly host?: string
   readonly state?: 'on' | 'off' | 'unknown'
   readonly watts?: number
@@ -17,24 +17,24 @@ export type InitialDevice = {
   readonly driver: string
   readonly section: readonly SectionKey[]
   readonly model?: string
-  /** One sentence on how its outlets are numbered. */
+  /** A sentence that explains how the device numbers its outlets. */
   readonly numbering?: string
   readonly outlets: readonly InitialOutlet[]
 }
 
 export type InitialConfiguration = {
   readonly devices: readonly InitialDevice[]
-  /** For Wake-on-LAN, by the `host` of an outlet. */
+  /** MAC addresses for Wake-on-LAN, keyed by the `host` of an outlet. */
   readonly macs?: ReadonlyMap<string, string>
-  /** Addresses that are known by the `host` of an outlet, such as `pve1` to `192.168.1.105`. */
+  /** Known IP addresses, keyed by the `host` of an outlet. */
   readonly addresses?: Readonly<Record<string, string>>
-  /** The default gateway, which serves as reference. */
+  /** The default gateway, which becomes the reference target. */
   readonly gateway?: string
 }
 
 /**
- * A commented configuration for a device as it was discovered, in `mode: dry-run`. It can be loaded as it is: what is
- * not known stands as a comment. Whatever the device says of itself is only ever quoted or commented.
+ * Renders a commented `mode: dry-run` configuration for the discovered devices. It loads as is, because unknown values
+ * are commented out. Text reported by a device appears only in quotes or comments.
  */
 export function renderInitialConfiguration(initial: InitialConfiguration): string {
   const guesses = initial.devices.flatMap(({ name, outlets }) =>
@@ -121,7 +121,7 @@ function keyLine({ key, value, example, comment }: SectionKey): string[] {
   return example === undefined ? [] : [`    # ${key}: ${example}${tail}`]
 }
 
-/** A value as YAML on one line. */
+/** Formats a value as single-line YAML. */
 function flow(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`
   if (!isRecord(value)) return visible(JSON.stringify(value))
@@ -137,7 +137,7 @@ function outletValue(outlet: string): string {
   return /^\d{1,5}$/.test(outlet) ? outlet : flow(outlet)
 }
 
-/** Only the owner knows whom to notify; what it looks like is shown. */
+/** Returns commented-out example channels, since only the owner knows whom to notify. */
 function channels(): string[] {
   return [
     '# Who is notified, and who notices when the watchdog stops (docs/alerting.md). `proxmox-watchdog alerts test` proves it.',
@@ -176,7 +176,10 @@ function nameByOutlet(outlet: string): string {
   return outlet === '' ? 'NAME' : `outlet-${outlet.replaceAll(/[^A-Za-z0-9]/g, '-')}`
 }
 
-/** Two outlets with one alias are the two supplies of one machine, or an oversight: only a person can tell. */
+/**
+ * Makes the host names unique. Two outlets with the same alias may be one machine's two power supplies or a mistake,
+ * and only the owner can tell which.
+ */
 function uniqueNames(guesses: readonly Guess[]): Guess[] {
   const seen = new Set<string>()
   return guesses.map((guess) => {
@@ -207,7 +210,7 @@ function describe({ outlet, alias, state, watts }: InitialOutlet): string {
   return parts.filter((part) => part !== undefined).join(', ')
 }
 
-/** Text of a device within a comment: one short line, whatever it holds. */
+/** Reduces text from a device to one short line that is safe inside a YAML comment. */
 function commentText(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, ' ').slice(0, 64)
 }

@@ -5,7 +5,7 @@ import type { Registries } from './registry.ts'
 import { configurationSchema } from './schema/configuration.ts'
 import { formatDuration } from './values.ts'
 
-/** The part of JSON Schema (2020-12) that our schemas turn into. Plain data. */
+/** The subset of JSON Schema (2020-12) that the configuration schema produces. */
 export type JsonSchema = {
   type?: string | string[]
   description?: string
@@ -25,7 +25,7 @@ export type JsonSchema = {
   [other: string]: unknown
 }
 
-/** The schema of the configuration file as it is written: for editors, the reference in docs/, and suggestions. */
+/** Returns the JSON Schema of the configuration file. Editors, the generated reference and suggestions use it. */
 export function configurationJsonSchema(registries: Registries): JsonSchema {
   const schema = z.toJSONSchema(configurationSchema(registries), {
     io: 'input',
@@ -33,20 +33,22 @@ export function configurationJsonSchema(registries: Registries): JsonSchema {
     override: ({ zodSchema, jsonSchema }) => formatDefault(zodSchema, jsonSchema as JsonSchema),
   }) as JsonSchema
   for (const section of Object.values(schema.properties ?? {})) {
-    // `hosts:` with nothing but comments under it is how a file begins; an editor should not complain of that.
+    // A new file often has `hosts:` with only comments under it, and editors should accept that.
     if (section.type === 'array' || section.type === 'object') section.type = [section.type, 'null']
   }
   return schema
 }
 
-/** A default that a schema declares in the program's units (milliseconds) is shown as it would be written. */
+/** Rewrites a default given in milliseconds as a duration string. */
 function formatDefault(declared: z.core.$ZodTypes, schema: JsonSchema): void {
   const { def } = declared._zod
   if (def.type !== 'default' || typeof def.defaultValue !== 'number' || schema.type !== 'string') return
   schema.default = formatDuration(def.defaultValue)
 }
 
-/** The schemas that may describe `value` at this place: a union is opened, by its constant keys where they decide. */
+/**
+ * Returns the schemas that could describe `value`. A union is expanded and narrowed by its constant keys if possible.
+ */
 export function alternatives(schema: JsonSchema, value: unknown): JsonSchema[] {
   const options = schema.oneOf ?? schema.anyOf
   if (options === undefined) return [schema]
@@ -69,7 +71,7 @@ function fits(option: JsonSchema, value: unknown): boolean {
   })
 }
 
-/** Every schema that may describe what stands at `path` in `data`. */
+/** Returns every schema that could describe the value at `path` in `data`. */
 export function schemasAt(root: JsonSchema, data: unknown, path: Path): JsonSchema[] {
   let found = alternatives(root, data)
   for (let length = 1; length <= path.length; length++) {
@@ -87,19 +89,19 @@ function child(schema: JsonSchema, step: string | number): JsonSchema[] {
   return typeof schema.additionalProperties === 'object' ? [schema.additionalProperties] : []
 }
 
-/** The keys that a map at `path` may have. */
+/** Returns the keys that the map at `path` may have. */
 export function keysAt(root: JsonSchema, data: unknown, path: Path): string[] {
   return [...new Set(schemasAt(root, data, path).flatMap((schema) => Object.keys(schema.properties ?? {})))]
 }
 
-/** The sections of the file, by name, in which `key` would be at home: one level down, not within lists. */
+/** Returns the names of the top-level sections that accept `key` directly. Lists are not searched. */
 export function sectionsWith(root: JsonSchema, key: string): string[] {
   return Object.entries(root.properties ?? {})
     .filter(([, section]) => Object.hasOwn(section.properties ?? {}, key))
     .map(([name]) => name)
 }
 
-/** Every key that the file can have, at whatever place. */
+/** Returns every key that can appear anywhere in the file. */
 export function allKeys(schema: JsonSchema): ReadonlySet<string> {
   const keys = new Set<string>()
   const open = [schema]

@@ -19,7 +19,7 @@ function refused(text: string, env = {}): string[] {
 }
 
 describe('loadConfiguration', () => {
-  it('has the defaults of the original deployment', () => {
+  it('a minimal configuration gets the expected defaults', () => {
     const { configuration } = accepted('mode: dry-run')
     expect(configuration.ups).toBeUndefined()
     expect(configuration.netconsole).toBeUndefined()
@@ -48,13 +48,13 @@ describe('loadConfiguration', () => {
       references: [],
       powerDevices: [],
       hosts: [],
-      // Its own test has the details.
+      // This section has its own test.
       proxmox: [],
       alerting: expect.objectContaining({ channels: [], heartbeats: [], expectations: [] }),
     })
   })
 
-  it('lets values follow from others, and hosts override them', () => {
+  it('defaults are derived from other values, and hosts can override them', () => {
     const { configuration } = accepted(
       `rounds: { interval: 10s, failureThreshold: 6 }
 recovery: { offHold: 2m }
@@ -74,7 +74,7 @@ hosts:
     ])
   })
 
-  it('names probes, orders levels, and keeps the settings of probes and drivers apart', () => {
+  it('loading names the probes, orders the power levels, and separates the settings of probes and drivers', () => {
     const { configuration } = accepted(`powerDevices:
   - { name: strip, driver: kasa, address: 10.0.0.5, username: u, password: { env: KASA_PASSWORD } }
   - { name: bmc, driver: switch, program: /bin/bmc, outlets: [] }
@@ -107,14 +107,14 @@ hosts:
     expect(bmc).toMatchObject({ settings: { program: '/bin/bmc', wait: 1500 }, slowestCommandMs: 1500 })
   })
 
-  it('takes a relative state directory from the folder of the file, and systemd’s where none is given', () => {
+  it('the state directory is relative to the file, and defaults to that of systemd', () => {
     const env = { STATE_DIRECTORY: '/var/lib/private/w:/var/lib/other' }
     expect(accepted('stateDirectory: state').configuration.stateDirectory).toBe('/etc/w/state')
     expect(accepted('mode: act', env).configuration.stateDirectory).toBe('/var/lib/private/w')
     expect(accepted('stateDirectory: /srv/w', env).configuration.stateDirectory).toBe('/srv/w')
   })
 
-  it('reports contradictions beside errors in the same file', () => {
+  it('conflicts are reported together with the other errors in a file', () => {
     const text = `mode: acting
 ${STRIP}hosts:
   - { name: a, address: 10.0.0.1, power: [{ device: strip, outlet: 0 }] }
@@ -126,7 +126,7 @@ ${STRIP}hosts:
     ])
   })
 
-  it('has room for ten thousand hosts', () => {
+  it('a configuration with ten thousand hosts loads', () => {
     const hosts = Array.from({ length: 10_000 }, (_, i) => {
       const address = `10.1.${i >> 8}.${i & 255}`
       return `  - { name: host${i}, address: ${address}, cluster: big, probes: [icmp, { https: { port: 8006 } }] }\n`
@@ -134,7 +134,7 @@ ${STRIP}hosts:
     expect(accepted(`hosts:\n${hosts.join('')}`).configuration.hosts).toHaveLength(10_000)
   })
 
-  it('refuses a password in the clear without repeating it, wherever it slips to', () => {
+  it('a plain-text password is rejected and never quoted, wherever it appears', () => {
     const good = `powerDevices:
   - name: strip
     driver: kasa
@@ -159,7 +159,7 @@ hosts:
     )
   })
 
-  it('never throws: any data, any environment', () => {
+  it('loadConfiguration never throws for any data or environment', () => {
     const key = fc.constantFrom(
       ...['mode', 'http', 'port', 'hosts', 'name', 'address', 'probes', 'power', 'device', 'outlet', 'icmp', 'tcp'],
       ...[

@@ -22,7 +22,7 @@ import { explainSlips } from './slips/explain.ts'
 import type { Judge } from './slips/find.ts'
 import { readDocument, type SourceDocument } from './yaml/document.ts'
 
-/** What was written, file and environment merged, in the form of a file; secrets are references in it too. */
+/** The file and the environment merged, before defaults are applied. Secrets are still references. */
 export type Written = { readonly data: Record<string, unknown>; readonly origins: Origins }
 
 export type Loaded =
@@ -35,22 +35,22 @@ export type Loaded =
   | { readonly ok: false; readonly problems: readonly Problem[] }
 
 export type Source = {
-  /** Name of the file, for messages and for relative paths; missing where the environment must be enough. */
+  /** The file name, used in messages and to resolve relative paths. It is undefined if there is no file. */
   readonly file?: string
-  /** Content of the file; missing together with `file`. */
+  /** The content of the file. It is undefined if there is no file. */
   readonly text?: string
   readonly env: Environment
 }
 
-/** Longer files are not searched for slips: whoever has one did not type it. */
+/** Longer files are not searched for typing mistakes, since they are unlikely to be written by hand. */
 const MAX_EXPLAINED = 64 * 1024
 
 /**
- * Loads a configuration: everything wrong with it at once, or all of it. Pure: the text is given, and secrets are not
- * looked at. Never throws for what a file or the environment may hold.
+ * Loads a configuration, and returns either the whole configuration or all of its problems. It does no I/O, does not
+ * read secrets, and never throws on bad input.
  *
- * What is accepted as it is written means what it always meant. Only what is not is read as it looks, and then searched
- * for the line that was meant otherwise.
+ * A file that is valid as written is never reinterpreted. An invalid file is first normalized (invisible characters,
+ * code fences) and, if it is still invalid, searched for typing mistakes.
  */
 export function loadConfiguration(source: Source, registries: Registries): Loaded {
   const { text, file = 'configuration' } = source
@@ -106,7 +106,7 @@ function loadText({ file, text, env }: Source, registries: Registries): Loaded {
 
 const MAX_CORRECTIONS = 3
 
-/** With values that are clear beyond doubt in the form that is expected; one may only show once another is right. */
+/** Validates the data and corrects unambiguous values. It takes several passes, because one error can hide another. */
 function validated(given: unknown, schema: Composed['schema']) {
   let data = given
   let parsed = schema.safeParse(data, { error: sentenceOf })
@@ -119,7 +119,7 @@ function validated(given: unknown, schema: Composed['schema']) {
   return { parsed, data }
 }
 
-/** `hosts:` with nothing but comments under it means none, as in any file that is being written. */
+/** Drops empty sections, such as `hosts:` with only comments under it. */
 function withoutEmptySections(data: unknown): unknown {
   if (!isRecord(data)) return data
   return Object.fromEntries(Object.entries(data).filter(([, value]) => value !== null))
@@ -145,13 +145,16 @@ function findingProblem(finding: Finding, places: Places): Problem {
 type Composed = {
   readonly schema: ReturnType<typeof configurationSchema>
   readonly described: () => JsonSchema
-  /** Every key that there is, at whatever place. */
+  /** Returns every key that can appear anywhere in the file. */
   readonly keys: () => ReadonlySet<string>
 }
 
 const composed = new WeakMap<Registries, Composed>()
 
-/** Composing takes milliseconds and is the same each time. The JSON Schema serves suggestions: only when needed. */
+/**
+ * Returns the schemas for the registries. They are cached because building them takes milliseconds. The JSON Schema is
+ * only needed for suggestions, so it is built lazily.
+ */
 function composedFor(registries: Registries): Composed {
   const known = composed.get(registries)
   if (known !== undefined) return known

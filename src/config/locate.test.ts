@@ -8,7 +8,7 @@ const there =
 const ETC = '/etc/proxmox-watchdog/config.yaml'
 
 describe('locateFile', () => {
-  it('goes by --config, the variable, the folder, /etc', () => {
+  it('locateFile tries --config, the variable, the current folder and /etc in that order', () => {
     const env = { PROXMOX_WATCHDOG_CONFIG: '/srv/w.yaml' }
     const all = there('./proxmox-watchdog.yaml', ETC)
     expect(locateFile('mine.yaml', env, all)).toMatchObject({ how: 'named', file: 'mine.yaml' })
@@ -20,7 +20,7 @@ describe('locateFile', () => {
 })
 
 describe('configurationPresence', () => {
-  it('counts anything that means a configuration, right or wrong', () => {
+  it('configurationPresence detects any configuration, valid or not', () => {
     expect(configurationPresence({}, there())).toBe('none')
     expect(configurationPresence({ PATH: '/bin', STATE_DIRECTORY: '/x', HOSTS: '' }, there())).toBe('none')
     expect(configurationPresence({ METRICS_PORT: '9' }, there())).toBe('environment')

@@ -1,20 +1,20 @@
 import { type Environment, FILE_VARIABLE, givenVariables, variable } from './environment/variables.ts'
 
-/** Where the state is kept unless something says otherwise. */
+/** The default state directory. */
 export const USUAL_STATE_DIRECTORY = '/var/lib/proxmox-watchdog'
 
-/** What the service reads. */
+/** The configuration file of the systemd service. */
 export const SERVICE_FILE = '/etc/proxmox-watchdog/config.yaml'
 
 export const USUAL_FILES = ['./proxmox-watchdog.yaml', SERVICE_FILE] as const
 
-/** `named` files must be there; a `usual` one counts only if it is. */
+/** A `named` file must exist. A `usual` file is one that was found at a default path. */
 export type Located =
   | { readonly how: 'named'; readonly file: string; readonly by: '--config' | typeof FILE_VARIABLE }
   | { readonly how: 'usual'; readonly file: string }
   | { readonly how: 'none' }
 
-/** Which file to load: `--config`, else PROXMOX_WATCHDOG_CONFIG, else the first of the usual ones that exists. */
+/** Chooses the file to load: `--config`, then PROXMOX_WATCHDOG_CONFIG, then the first default path that exists. */
 export function locateFile(
   wanted: string | undefined,
   env: Environment,
@@ -28,8 +28,8 @@ export function locateFile(
 }
 
 /**
- * Whether a configuration was meant, right or wrong: then a bare start must not begin the lab. A single variable of
- * the original deployment is enough.
+ * Reports whether there is any configuration, valid or not. If there is, a start without arguments must not launch the
+ * lab. A single configuration variable is enough.
  */
 export function configurationPresence(
   env: Environment,

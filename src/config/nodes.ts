@@ -2,7 +2,7 @@ import { type Finding, unknownName } from './checks/finding.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 import { netconsole } from './schema/proxmox.ts'
 
-/** `nodes` with its hosts filled in, and the receiver that its witnesses need. */
+/** Fills in the default hosts of `nodes`, and enables the netconsole receiver if `nodes.witnesses` needs it. */
 export function resolveNodes(parsed: ParsedFile) {
   const { nodes } = parsed
   return {
@@ -16,7 +16,7 @@ type Clusters = {
   readonly proxmox: readonly { readonly cluster: string }[]
 }
 
-/** The hosts of the clusters under `proxmox`. */
+/** Returns the names of the hosts that belong to a cluster under `proxmox`. */
 export function clusterHosts({ hosts, proxmox }: Clusters): readonly string[] {
   return hosts.filter((host) => proxmox.some(({ cluster }) => cluster === host.cluster)).map(({ name }) => name)
 }

@@ -1,14 +1,14 @@
-/** Where a value sits in the configuration: keys and list indexes from the top. */
+/** The location of a value in the configuration, as keys and list indexes from the root. */
 export type Path = readonly (string | number)[]
 
-/** `hosts[1].power[0].outlet`. */
+/** Formats a path like `hosts[1].power[0].outlet`. */
 export function formatPath(path: Path): string {
   let text = ''
   for (const step of path) text += typeof step === 'number' ? `[${step}]` : text === '' ? step : `.${step}`
   return text
 }
 
-/** The value at `path`; undefined where there is none. Own keys only. */
+/** Returns the value at `path`, or undefined if there is none. Inherited properties are ignored. */
 export function valueAt(data: unknown, path: Path): unknown {
   let value = data
   for (const step of path) {

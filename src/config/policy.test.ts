@@ -29,7 +29,7 @@ const policyOf = (text: string, own: readonly string[] = []) => toPolicy(configu
 const hashOf = (text: string) => policyOf(text).hosts[0]?.mappingHash
 
 describe('toPolicy', () => {
-  it('gives the core what it needs and no secret', () => {
+  it('the policy has what the core needs and no secret', () => {
     const policy = policyOf(TEXT)
     expect(policy).toMatchObject({ mode: 'dry-run', intervalMs: 30_000, standbyWatts: 5, deviceCheckMs: 60_000 })
     expect(policy.references).toEqual([{ name: 'gateway', address: '10.0.0.254', channels: ['icmp'] }])
@@ -49,7 +49,7 @@ describe('toPolicy', () => {
     expect(JSON.stringify(policy)).not.toContain('KASA_PASSWORD')
   })
 
-  it('hashes what decides which switch feeds a host, and nothing else', () => {
+  it('the mapping hash depends only on which switch powers a host', () => {
     const hash = hashOf(TEXT)
     expect(hash).toMatch(/^[0-9a-f]{16}$/)
     const same = [
@@ -72,7 +72,7 @@ describe('toPolicy', () => {
     expect(new Set([hash, ...others.map(hashOf)]).size).toBe(others.length + 1)
   })
 
-  it('never cycles the machine that it runs on', () => {
+  it('the host that the watchdog runs on is never power-cycled', () => {
     expect(policyOf(TEXT, ['192.168.1.5']).hosts.map(({ runsHere }) => runsHere)).toEqual([true, false])
     expect(
       policyOf(TEXT.replace('name: b,', 'name: b, runsHere: true,')).hosts.map(({ runsHere }) => runsHere),

@@ -7,8 +7,8 @@ import { exactly } from './exactly.ts'
 import { DEFAULT_MAX_WATTS } from './schema/power-devices.ts'
 
 /**
- * What the core needs of a configuration. `ownAddresses` are those of this machine's interfaces: a host with one of
- * them is never cycled, whether or not `runsHere` says so, since that would cut the watchdog's own power.
+ * Builds the core's policy from the configuration. A host with one of `ownAddresses` (this machine's interfaces) is
+ * never power-cycled, even without `runsHere`, since that would cut the watchdog's own power.
  */
 export function toPolicy(configuration: Configuration, ownAddresses: readonly string[] = []): Policy {
   const { rounds, recovery, powerDevices } = configuration
@@ -44,7 +44,7 @@ export function toPolicy(configuration: Configuration, ownAddresses: readonly st
   })
 }
 
-/** Thousands of hosts have the same probes: they share one list. */
+/** Strips the settings from the probes. Hosts with the same probes share one list, since there may be thousands. */
 function withoutSettings(probes: readonly ProbeConfiguration[], known: Map<string, HostPolicy['channels']>) {
   const key = probes.map(({ name, proves }) => `${name} ${proves}`).join()
   const list = known.get(key) ?? probes.map(({ name, proves }) => ({ name, proves }))
@@ -52,14 +52,14 @@ function withoutSettings(probes: readonly ProbeConfiguration[], known: Map<strin
   return list
 }
 
-/** Those that are listed, and those that hosts use, which have the default limit. */
+/** Returns the listed outlets, plus the unlisted ones that hosts use, which get the default power limit. */
 function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly DeviceRef[]): OutletPolicy[] {
   const outlets = new Map<string, OutletPolicy>(
     listed.map((outlet) => [outlet.outlet, exactly<OutletPolicy>()(outlet)]),
   )
   for (const ref of refs) {
     if (outlets.has(ref.outlet)) continue
-    // A device that is one switch has no outlet whose watts could be limited.
+    // A device that is a single switch has no outlet to set a power limit on.
     const limit = ref.outlet === '' ? {} : { maxWatts: DEFAULT_MAX_WATTS }
     outlets.set(ref.outlet, { outlet: ref.outlet, protected: false, ...limit })
   }
@@ -67,8 +67,8 @@ function outletsOf(listed: PowerDeviceConfiguration['outlets'], refs: readonly D
 }
 
 /**
- * Changes with anything that decides which switch a host's power depends on: level, device, driver, endpoint, outlet.
- * Not with the order of the file, credentials, labels or limits.
+ * Hashes everything that determines which switch powers a host: level, device, driver, endpoint and outlet. The order
+ * in the file, credentials, labels and limits do not affect the hash.
  */
 function mappingHash(
   levels: readonly (readonly DeviceRef[])[],

@@ -1,26 +1,28 @@
-/** One thing that is wrong with a configuration. Never holds the value of a secret. */
+/** An error in the configuration. It never contains the value of a secret. */
 export type Problem = {
-  /** The file as it was named, or `environment`; missing where neither is to blame. */
+  /** The file name as given, or `environment`. It is undefined if the problem belongs to neither. */
   readonly file?: string
-  /** From 1, both or neither. */
+  /** The line and column start at 1. Either both are set or neither is. */
   readonly line?: number
   readonly column?: number
-  /** `rounds.interval`, `hosts[1].power[0].outlet`, or the name of a variable; empty for the file as a whole. */
+  /**
+   * A key path such as `hosts[1].power[0].outlet`, or a variable name. It is empty for a problem with the whole file.
+   */
   readonly path: string
-  /** The offending value as text, shortened; missing where it could be a secret or is not a scalar. */
+  /** The offending value, shortened. It is omitted if it could be a secret or is not a scalar. */
   readonly value?: string
   readonly message: string
   readonly suggestion?: string
-  /** What to write in its place, each as a line of the file. */
+  /** The suggested replacement, as lines of YAML. */
   readonly instead?: readonly string[]
 }
 
-/** Something that was loaded but is worth a look. */
+/** A warning about a configuration that loaded successfully. */
 export type Warning = { readonly code: string; readonly sentence: string }
 
 const MAX_PROBLEMS_SHOWN = 50
 
-/** `FILE:LINE:COL: path: message (found VALUE); did you mean "X"?`, or `; write ...`: one line. */
+/** Formats a problem on one line as `FILE:LINE:COL: path: message (found VALUE)`, followed by any suggestion. */
 export function formatProblem(problem: Problem): string {
   const place = problem.line === undefined ? '' : `:${problem.line}:${problem.column ?? 1}`
   const parts = [
@@ -34,7 +36,7 @@ export function formatProblem(problem: Problem): string {
   return parts.join('')
 }
 
-/** All problems in the order of the file, one a line; a hopeless file is cut short. */
+/** Formats the problems one per line, and truncates a very long list. */
 export function formatProblems(problems: readonly Problem[]): string {
   const lines = problems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem)
   const more = problems.length - MAX_PROBLEMS_SHOWN
@@ -42,7 +44,7 @@ export function formatProblems(problems: readonly Problem[]): string {
   return lines.join('\n')
 }
 
-/** By position; what has none comes last. The same problem twice is reported once. */
+/** Sorts the problems by position and removes duplicates. Problems without a position come last. */
 export function sortProblems(problems: readonly Problem[]): Problem[] {
   const at = (problem: Problem) => [problem.line ?? Number.MAX_SAFE_INTEGER, problem.column ?? 0] as const
   const seen = new Set<string>()

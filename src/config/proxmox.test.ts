@@ -23,7 +23,7 @@ const entry = (more: string, token = 'token: { id: "watchdog@pve!watchdog", secr
   `proxmox: [{ cluster: home, endpoints: [{ url: "https://10.0.0.1:8006/" }], ${token}${more} }]`
 
 describe('proxmox in the configuration', () => {
-  it('has defaults for everything but where and who', () => {
+  it('a Proxmox cluster needs only endpoints and credentials', () => {
     const [cluster] = accepted(entry('')).proxmox
     expect(cluster).toMatchObject({
       cluster: 'home',
@@ -39,7 +39,7 @@ describe('proxmox in the configuration', () => {
     expect(accepted(`${entry('')}\nguests: { startMissed: true }`).proxmox[0]?.startMissed).toBe(true)
   })
 
-  it('takes a login in place of a token', () => {
+  it('a Proxmox cluster accepts a login instead of a token', () => {
     const login = 'login: { username: watchdog@pve, password: { env: P } }'
     expect(accepted(entry('', login)).proxmox[0]?.auth).toMatchObject({ kind: 'ticket', username: 'watchdog@pve' })
   })
@@ -58,11 +58,11 @@ describe('proxmox in the configuration', () => {
       'there are two Proxmox clusters called home',
     ],
     [entry(', ssh: { keyFile: id_ed25519 }'), 'an absolute path is expected'],
-  ])('refuses %s', (text, message) => {
+  ])('the Proxmox configuration %s is rejected', (text, message) => {
     expect(refused(text)).toContain(message)
   })
 
-  it('warns of certificates that are not verified, of one endpoint, too', () => {
+  it('unverified certificates are a risk, even on a single endpoint', () => {
     const codes = (text: string) => risks(accepted(text)).map(({ code }) => code)
     expect(codes(entry(', tls: { verify: false }'))).toContain('tls-unverified')
     expect(codes(entry('').replace('8006/" }', '8006/", tls: { verify: false } }'))).toContain('tls-unverified')

@@ -4,7 +4,7 @@ export type ProxmoxConfiguration = Readonly<ReturnType<typeof resolveCluster>>
 
 type Cluster = ParsedFile['proxmox'][number]
 
-/** One entry of `proxmox`, together with `guests`, which applies to every cluster. */
+/** Merges one entry of `proxmox` with the `guests` section, which applies to every cluster. */
 export function resolveCluster({ token, login, ...cluster }: Cluster, guests: ParsedFile['guests']) {
   const endpoints = cluster.endpoints.map((endpoint) => ({ ...endpoint, url: endpoint.url.replace(/\/+$/, '') }))
   return { ...cluster, ...guests, endpoints, auth: authOf(token, login) }
@@ -12,7 +12,7 @@ export function resolveCluster({ token, login, ...cluster }: Cluster, guests: Pa
 
 function authOf(token: Cluster['token'], login: Cluster['login']) {
   if (token !== undefined) return { kind: 'token', ...token } as const
-  // The schema asks for one of the two.
+  // The schema requires either a token or a login.
   if (login === undefined) throw new TypeError('neither a token nor a login')
   return { kind: 'ticket', ...login } as const
 }

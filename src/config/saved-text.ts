@@ -3,12 +3,12 @@ import type { Result } from '../core/result.ts'
 
 export type SavedText = Result<{ text: string }>
 
-/** The text of a file as editors save it: UTF-8, or UTF-16 as Notepad and PowerShell write it; without its mark. */
+/** Decodes a file as UTF-8, or as UTF-16 (written by Notepad and PowerShell), and drops the byte order mark. */
 export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(unicodeOf(bytes)).decode(bytes)
 }
 
-/** UTF-16 by its mark, or by the zeros that it has beside every character of ASCII. */
+/** Detects UTF-16 by its byte order mark, or by the zero byte next to every ASCII character. */
 function unicodeOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [first, second] = bytes
   if (first === 0xfe && second === 0xff) return 'utf-16be'
@@ -21,8 +21,8 @@ function unicodeOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
 }
 
 /**
- * The text of a configuration file. In the code page of an old Windows only comments are taken, whose letters are nobody's
- * name: which page it was, its bytes do not say.
+ * Decodes a configuration file. Characters from a legacy code page are tolerated only in comments, because the bytes do
+ * not reveal which code page was used.
  */
 export function configurationText(bytes: Uint8Array): SavedText {
   const isUnicode = unicodeOf(bytes) !== 'utf-8' || isUtf8(bytes)
@@ -33,9 +33,12 @@ export function configurationText(bytes: Uint8Array): SavedText {
 const withoutComment = (line: string) =>
   line.replace(/^([^"'#]*)#.*$/, (all, before: string) => (/(?:^|\s)$/.test(before) ? before : all))
 
-/** Where the first letter stands that is none in UTF-8, and what to do; undefined where `lookedAt` leaves none of them. */
+/**
+ * Returns a message that locates the first character that is not valid UTF-8, or undefined if there is none. `lookedAt`
+ * selects the part of each line to check.
+ */
 export function foreignLetter(bytes: Uint8Array, lookedAt = (line: string) => line): string | undefined {
-  // Each byte is one character here, so that places can be counted.
+  // Latin-1 maps each byte to one character, so columns can be counted.
   const text = Buffer.from(bytes).toString('latin1')
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     if (isUtf8(Buffer.from(line, 'latin1'))) continue

@@ -33,24 +33,24 @@ describe('a secret in a file', () => {
     ['UTF-16 of Windows', utf16('\uFEFFabc\r\n')],
     ['UTF-16 with the other order', utf16('\uFEFFabc\n', true)],
     ['UTF-16 without a mark', utf16('abc\r\n')],
-  ])('is read without what an editor adds: %s', (_, content) => {
+  ])('a secret file is read without what an editor adds: %s', (_, content) => {
     expect(inFile(content)).toBe('abc')
     expect(inFile(content, 'token')).toBe('abc')
   })
 
-  it('keeps the blanks of a password, and takes them off a token', () => {
+  it('surrounding spaces are kept in a password and trimmed from a token', () => {
     expect(inFile(' a b \r\n')).toBe(' a b ')
     expect(inFile(' ab\u00A0 \r\n', 'token')).toBe('ab')
     expect(inFile('Key a b \n', 'header')).toBe('Key a b')
   })
 
-  it('is missing where the file holds nothing', () => {
+  it('an empty secret file counts as a missing secret', () => {
     for (const content of ['', '\n', '\uFEFF\r\n']) expect(() => inFile(content)).toThrow(SecretMissing)
   })
 })
 
 describe('a secret in the environment', () => {
-  it('is read as one from a file', () => {
+  it('a secret in the environment is cleaned up like one in a file', () => {
     const reveal = (value: string) => {
       process.env.SECRET_OF_TEST = value
       return new Secret({ env: 'SECRET_OF_TEST' }).reveal()
@@ -63,7 +63,7 @@ describe('a secret in the environment', () => {
   })
 })
 
-describe('what is odd about a secret', () => {
+describe('mistakes in a secret', () => {
   it.each<[string, SecretForm, boolean | undefined, string]>([
     ['s3cret pass', 'text', undefined, ''],
     ['pässwörd', 'text', undefined, ''],
@@ -83,7 +83,7 @@ describe('what is odd about a secret', () => {
     ['Key \u201Cabc\u201D', 'header', false, 'no header can hold'],
     ['https://bücher.example/x', 'token', undefined, ''],
     ['https://example.org/a b', 'token', false, 'no address can hold'],
-  ])('%j as %s', (secret, form, usable, words) => {
+  ])('the secret %j in the form %s is classified without being quoted', (secret, form, usable, words) => {
     const odd = oddityOf(secret, form)
     expect([odd?.usable, odd?.words ?? '']).toEqual([usable, expect.stringContaining(words)])
     expect(`${odd?.words} ${odd?.remedy}`).not.toContain('s3')

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { formatPath, type Path } from './path.ts'
 import { decodeText } from './saved-text.ts'
 
-/** Something that is known only when it is asked for: a secret by reference, or one that came out of a revealed URL. */
+/** A secret value that is only available on request. It is either a reference or part of a secret URL. */
 export interface Revealable {
   reveal(): string
 }
@@ -10,8 +10,8 @@ export interface Revealable {
 export type SecretSource = { readonly env: string } | { readonly file: string }
 
 /**
- * A secret by reference. It never holds the value, so that no log line, error or dump can show it; `reveal` reads it
- * at each use, which also lets a rotated file take effect.
+ * A reference to a secret. It never stores the value, so no log line, error or dump can show it. `reveal` reads the
+ * value on each use, which also picks up a rotated file.
  */
 export class Secret implements Revealable {
   readonly source: SecretSource
@@ -22,7 +22,9 @@ export class Secret implements Revealable {
     this.form = form
   }
 
-  /** The value, without what an editor puts around it. Throws `SecretMissing` where there is none. */
+  /**
+   * Returns the value without the byte order mark and line breaks around it. Throws `SecretMissing` if there is none.
+   */
   reveal(): string {
     if ('env' in this.source) {
       const { env } = this.source
@@ -57,7 +59,7 @@ export class Secret implements Revealable {
   }
 }
 
-/** A part of a revealed secret, such as the token within a URL. Prints as nothing but what it is. */
+/** A part of a secret that has been read, such as the token in a URL. Printing it never shows the value. */
 export class Disclosed implements Revealable {
   readonly #value: string
 
@@ -83,19 +85,22 @@ export class SecretMissing extends Error {
 }
 
 /**
- * What a secret is for decides what can be a part of it. `text`: a password, in which blanks count. `header`: one line of
- * an HTTP header. `token`: what is shown in a header or stands in an address, without any blank.
+ * The use of a secret determines which characters it may contain. `text` is a password, in which spaces are
+ * significant. `header` is the value of an HTTP header. `token` goes into a header or URL and has no spaces.
  */
 export type SecretForm = 'text' | 'header' | 'token'
 
-/** What our manifests hold where only the owner knows the value. It is nobody's address, and no secret. */
+/**
+ * The manifests use this placeholder for values that the owner must fill in. It is never accepted as an address or
+ * secret.
+ */
 export const PLACEHOLDER = 'REPLACE-ME'
 
 const BYTE_ORDER_MARK = '\uFEFF'
 
 /**
- * The secret in a text that was saved or pasted: without byte order mark, line ends and empty lines around it, none of
- * which can be typed into a password field. Blanks at its ends are taken off only where its form can have none.
+ * Strips the byte order mark and the surrounding line breaks, which cannot be part of a typed password. Leading and
+ * trailing spaces are stripped only if the form does not allow them.
  */
 function secretIn(text: string, form: SecretForm): string {
   const marked = text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text
@@ -103,7 +108,10 @@ function secretIn(text: string, form: SecretForm): string {
   return form === 'text' ? line : line.trim()
 }
 
-/** What about a secret is hardly meant, to go on from its name, and what to do; never holds a part of it. */
+/**
+ * A probable mistake in a secret. `words` continues a sentence that starts with the secret's name, and never contains
+ * any part of the secret.
+ */
 export type Oddity = { readonly usable: boolean; readonly words: string; readonly remedy: string }
 
 const SAVE_AGAIN = 'Save it again as one line of UTF-8.'
@@ -134,7 +142,7 @@ export function oddityOf(secret: string, form: SecretForm): Oddity | undefined {
 }
 
 function oddHeader(secret: string, form: 'header' | 'token'): Oddity | undefined {
-  // In an address other characters are encoded.
+  // A URL may contain non-ASCII characters, because they are percent-encoded later.
   const isAddress = /^[a-z][a-z0-9+.-]*:\/\//i.test(secret)
   const wrong = (isAddress ? /[\p{Cc}\p{Cf}\s]/u : form === 'token' ? /[^\x21-\x7e]/u : /[^\x20-\x7e]/u).exec(
     secret,
@@ -149,14 +157,14 @@ function oddHeader(secret: string, form: 'header' | 'token'): Oddity | undefined
   }
 }
 
-/** `U+00A0`: of the secret itself this reveals nothing that can be used. */
+/** Names a character by its code point, such as `U+00A0`. This reveals nothing useful about the secret. */
 function codePoint(character: string): string {
   return `the character U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`
 }
 
 export type PlacedSecret = { readonly path: string; readonly secret: Secret }
 
-/** Every secret in a part of the configuration, with its place in that part. */
+/** Returns every secret in `settings`, together with its path. */
 export function secretsOf(settings: unknown, path: Path = []): PlacedSecret[] {
   if (settings instanceof Secret) return [{ path: formatPath(path), secret: settings }]
   if (typeof settings !== 'object' || settings === null) return []

@@ -9,7 +9,7 @@ const load = (text: string, env = {}) => {
   return loaded
 }
 
-it('shows what is in force, so that it can be loaded again to the same configuration', () => {
+it('the output of config show loads to the same configuration', () => {
   const text = `stateDirectory: state
 ${STRIP}hosts:
   - &a { name: a, address: 10.0.0.1, probes: &p [icmp, { tcp: { port: 22 } }], power: [{ device: strip, outlet: 0 }] }

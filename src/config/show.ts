@@ -10,8 +10,8 @@ import { formatDuration } from './values.ts'
 const MAX_FLOW_ITEMS = 4
 
 /**
- * The configuration in force as YAML that can be loaded again: everything that holds by default is written out, and a
- * remark says what did not come from the file. Secrets are references, as they are in the file.
+ * Renders the effective configuration as YAML that can be loaded again. Defaults are written out, and comments mark the
+ * values that did not come from the file. Secrets remain references.
  */
 export function showConfiguration(configuration: Configuration, written: Written, registries: Registries): string {
   const { data, remarks } = complete(configuration, written, configurationJsonSchema(registries))
@@ -29,7 +29,7 @@ export function showConfiguration(configuration: Configuration, written: Written
   return document.toString({ lineWidth: 0, flowCollectionPadding: true })
 }
 
-/** Short maps such as an outlet or a secret read better on one line; a remark needs a line of its own. */
+/** Puts short collections, such as an outlet or a secret, on one line unless they contain a comment. */
 function shorten(node: Node): void {
   if (isMap(node)) node.flow = isShortMap(node)
   if (isSeq(node)) node.flow = node.items.length <= MAX_FLOW_ITEMS && node.items.every(isFlowItem)
@@ -46,13 +46,13 @@ function isFlowItem(node: unknown): boolean {
 }
 
 export type Completed = {
-  /** In the form of a file: durations as text, secrets as references. */
+  /** The data as it would appear in a file, with durations as strings and secrets as references. */
   readonly data: Record<string, unknown>
-  /** What was not written in the file, and where it came from. */
+  /** The origin of each value that did not come from the file. */
   readonly remarks: readonly { readonly path: Path; readonly remark: string }[]
 }
 
-/** What was written, with everything that holds by default filled in, so that it says all that is in force. */
+/** Fills in all defaults, so that the data describes the whole effective configuration. */
 function complete(configuration: Configuration, written: Written, schema: JsonSchema): Completed {
   const remarks: { path: Path; remark: string }[] = []
   const walk = (value: unknown, described: JsonSchema, path: Path): unknown => {
@@ -70,7 +70,7 @@ function complete(configuration: Configuration, written: Written, schema: JsonSc
       if (Object.hasOwn(value, key)) full[key] = known === undefined ? value[key] : walk(value[key], known, at)
       else if (known !== undefined && !isEmpty(known)) {
         const value = byDefault(known, at)
-        // A section of lists of which none was written says nothing.
+        // A section that contains only empty lists is omitted.
         if (!isRecord(value) || Object.keys(value).length > 0) full[key] = value
       }
     }
@@ -86,21 +86,23 @@ function complete(configuration: Configuration, written: Written, schema: JsonSc
   return { data, remarks }
 }
 
-/** The sections in the order of the schema; entries of lists as they were written, defaults after them. */
+/**
+ * Orders the keys of a section as in the schema. In list entries, the written keys come first and the defaults follow.
+ */
 function keysInOrder(value: Record<string, unknown>, properties: Record<string, JsonSchema>, path: Path): string[] {
   const written = Object.keys(value)
   const known = Object.keys(properties)
   return [...new Set(path.some((step) => typeof step === 'number') ? [...written, ...known] : [...known, ...written])]
 }
 
-/** Nothing to show: no default, or that there is none of something. A section counts by what is in it. */
+/** Reports whether a key has no default worth showing. A section with its own keys is never considered empty here. */
 function isEmpty(schema: JsonSchema): boolean {
   if (schema.default === undefined) return true
   if (Array.isArray(schema.default)) return schema.default.length === 0
   return isRecord(schema.default) && Object.keys(schema.default).length === 0 && schema.properties === undefined
 }
 
-/** Defaults that follow from other values; the schema cannot know them. */
+/** Adds the defaults that depend on other values, which the schema cannot express. */
 function addComputed(
   data: Record<string, unknown>,
   { recovery, stateDirectory, pair, http }: Configuration,
@@ -114,7 +116,7 @@ function addComputed(
     const remark = key === 'bootGrace' ? 'default: offHold' : 'default: interval times failureThreshold'
     remarks.push({ path: ['recovery', key], remark })
   }
-  // Relative paths depend on the place of the file; this text may end up elsewhere.
+  // Paths are made absolute, because the output may be saved in a different directory than the original file.
   data.stateDirectory = stateDirectory
   if (http.tls !== undefined && isRecord(data.http)) data.http.tls = http.tls
   if (pair?.tls !== undefined && isRecord(data.pair)) data.pair.tls = pair.tls

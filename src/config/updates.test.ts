@@ -18,7 +18,7 @@ function parse(updates: object | undefined, more: object = { ssh: { keyFile: '/e
   return schema.parse({ hosts, proxmox: [{ ...CLUSTER, ...more }], updates })
 }
 
-test('updates are off by default, and once on neither start, stop guests nor cut power by themselves', () => {
+test('updates are off by default, and when enabled do not start, stop guests or cut power automatically', () => {
   expect(resolveUpdates(parse(undefined))).toBeUndefined()
   const careful = { hosts: ['pve1'], automatic: false, unmovableGuests: 'refuse', onHungReboot: 'alert' }
   expect(resolveUpdates(parse({}))).toMatchObject(careful)

@@ -3,7 +3,7 @@ import { type Finding, unknownName } from './checks/finding.ts'
 import { exactly } from './exactly.ts'
 import type { ParsedFile } from './schema/configuration.ts'
 
-/** Undefined where updates are not configured. */
+/** Returns the update policy, or undefined if updates are not configured. */
 export function resolveUpdates(parsed: ParsedFile): UpdatesPolicy | undefined {
   const { updates } = parsed
   return updates && exactly<UpdatesPolicy>()({ ...updates, hosts: updates.hosts ?? hostsWithSsh(parsed) })
@@ -14,7 +14,7 @@ function hostsWithSsh({ hosts, proxmox }: ParsedFile): readonly string[] {
   return hosts.filter(({ cluster }) => clusters.includes(cluster)).map(({ name }) => name)
 }
 
-/** Hosts that could not be updated, and settings that could never take effect. */
+/** Finds hosts that cannot be updated and settings that can never take effect. */
 export function updatesFindings(parsed: ParsedFile): Finding[] {
   const policy = resolveUpdates(parsed)
   if (policy === undefined) return []

@@ -5,7 +5,7 @@ import { TEST_REGISTRIES } from './testing/registries.ts'
 
 const STAGES = '[{ name: last, after: 2m, chargeBelow: 60, runtimeBelow: 8m, shed: [batch], hosts: [pve1] }]'
 
-/** The policy, or the problems. */
+/** Returns the policy, or the problems if loading fails. */
 function load(...lines: string[]) {
   const text = `hosts: [{ name: pve1, address: 10.0.0.1 }, { name: pve2, address: 10.0.0.2 }]
 ups:

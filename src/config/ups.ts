@@ -5,7 +5,7 @@ import { stage } from './schema/ups.ts'
 
 export type UpsConfiguration = Readonly<NonNullable<ReturnType<typeof resolveUps>>>
 
-/** How to reach each UPS, and what the core may know; undefined where no UPS is configured. */
+/** Returns the connection settings of each UPS and the policy for the core, or undefined if no UPS is configured. */
 export function resolveUps(parsed: ParsedFile) {
   const { units, hosts, primary, phases, stages = phases ?? [], pollMs, ...plan } = parsed.ups
   if (units.length === 0) return undefined
@@ -21,7 +21,7 @@ export function resolveUps(parsed: ParsedFile) {
   }
 }
 
-/** Keep everything for five minutes; then the secondaries; and after fifteen what goes last. */
+/** Returns the default stages, which shut down the secondary hosts after 5 minutes and the primary hosts after 15. */
 function usualStages(fed: ParsedFile['ups']['hosts'], primary: readonly string[]) {
   const names = fed.map(({ host }) => host)
   const last = primary.length > 0 ? primary : names.slice(0, 1)
@@ -34,7 +34,7 @@ function usualStages(fed: ParsedFile['ups']['hosts'], primary: readonly string[]
     .map((written) => stage.parse(written))
 }
 
-/** What is not said follows from what the host has: an API, SSH, an outlet. */
+/** Derives the default shutdown and start methods from what the host has: an API, SSH or an outlet. */
 function fedHost(parsed: ParsedFile, entry: ParsedFile['ups']['hosts'][number]) {
   const host = parsed.hosts.find(({ name }) => name === entry.host)
   const proxmox = parsed.proxmox.find(({ cluster }) => cluster === host?.cluster)

@@ -5,7 +5,7 @@ import { Secret, type SecretForm } from './secret.ts'
 const UNIT_MS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 const DURATION = /^(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+$/
 
-/** Milliseconds of `90s`, `10m`, `1h30m`; undefined where it is not a duration. */
+/** Parses a duration such as `90s`, `10m` or `1h30m` into milliseconds. Returns undefined if it is invalid. */
 export function parseDuration(text: string): number | undefined {
   if (!DURATION.test(text)) return undefined
   let total = 0
@@ -15,7 +15,7 @@ export function parseDuration(text: string): number | undefined {
   return total
 }
 
-/** `90000` as `1m30s`: the form that the configuration takes. */
+/** Formats milliseconds in the syntax of the configuration file. For example, 90000 becomes `1m30s`. */
 export function formatDuration(ms: number): string {
   if (ms === 0) return '0s'
   let rest = ms
@@ -29,12 +29,12 @@ export function formatDuration(ms: number): string {
   return text
 }
 
-/** What a person reads where something else than a duration was given. */
+/** The error message for an invalid duration. */
 export const DURATION_EXPECTED = 'a duration such as 30s, 10m or 1h30m is expected'
 
 const TEN_YEARS_MS = 3650 * 86_400_000
 
-/** A duration in the configuration (`30s`, `10m`, `1h30m`); milliseconds in the program. */
+/** The schema of a duration such as `30s`, `10m` or `1h30m`. The parsed value is in milliseconds. */
 export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>
   z
     .string({ error: DURATION_EXPECTED })
@@ -43,16 +43,16 @@ export const duration = (minMs = 0, maxMs = TEN_YEARS_MS) =>
     .refine((ms) => ms >= minMs, `at least ${formatDuration(minMs)} is expected`)
     .refine((ms) => ms <= maxMs, `at most ${formatDuration(maxMs)} is expected`)
 
-/** What a person reads where a secret was given inline. The value itself is never repeated. */
+/** The error message for a secret that was given inline. The value itself is never shown. */
 export const SECRET_EXPECTED = 'a secret is given as { env: NAME } or { file: PATH }, never as the value itself'
 
-/** As containers take them, too; what a shell would refuse is more likely the secret itself. */
+/** Matches the variable names that containers accept. Anything else is more likely the secret itself. */
 const VARIABLE = /^[A-Za-z_.-][\w.-]*$/
 export const VARIABLE_EXPECTED = 'the name of an environment variable is expected, never the value itself'
 
 /**
- * A secret in the configuration: `{ env: NAME }` or `{ file: PATH }`, never the value itself. Its form says whether blanks
- * can be a part of it.
+ * The schema of a secret, which is `{ env: NAME }` or `{ file: PATH }` and never the value itself. `form` determines
+ * whether the secret may contain spaces.
  */
 export const secret = (form: SecretForm = 'text') =>
   z
@@ -69,7 +69,7 @@ export const secret = (form: SecretForm = 'text') =>
 
 const TIME_EXPECTED = 'a time of day such as "22:00" is expected'
 
-/** A time of day in the configuration (`"22:00"`); minutes since midnight in the program. */
+/** The schema of a time of day such as `"22:00"`. The parsed value is in minutes since midnight. */
 export const timeOfDay = () =>
   z
     .string({ error: TIME_EXPECTED })
@@ -79,7 +79,7 @@ export const timeOfDay = () =>
       return hours * 60 + minutes
     })
 
-/** The name of a time zone that this machine knows, such as `Europe/Berlin`. */
+/** The schema of a time zone name that this machine knows, such as `Europe/Berlin`. */
 export const timeZone = () =>
   z.string().refine((name) => {
     try {
@@ -97,17 +97,17 @@ export const macAddress = () =>
 
 export const port = () => z.int().min(1).max(65_535)
 
-/** How it is said that something else than an address was given. */
+/** The start of the error message for an invalid address. */
 export const AN_ADDRESS = 'a host name or an IP address is expected'
 const ADDRESS_EXPECTED = `${AN_ADDRESS}, without scheme and port`
 const HOST_NAME = /^(?=.{1,253}$)[A-Za-z0-9](?:[A-Za-z0-9_-]{0,62})(?:\.[A-Za-z0-9_-]{1,63})*\.?$/
 
-/** Whether `text` is an IP address or a host name. `192.168.1.300` is neither: nobody means it as a name. */
+/** Reports whether `text` is an IP address or a host name. A mistyped address such as `192.168.1.300` is neither. */
 export function isNetworkAddress(text: string): boolean {
   return isIP(text) !== 0 || (HOST_NAME.test(text) && !/^[\d.]+$/.test(text))
 }
 
-/** Stands in the file that `init` writes wherever an address is not known. */
+/** `init` writes this placeholder for addresses that it does not know. */
 const ADDRESS_PLACEHOLDER = 'ADDRESS'
 const STILL_TO_FILL = `${ADDRESS_PLACEHOLDER} is a placeholder: write the IP address or the name of the machine in its place`
 
@@ -117,20 +117,22 @@ export const networkAddress = () =>
     .refine((text) => text !== ADDRESS_PLACEHOLDER, { error: STILL_TO_FILL, abort: true })
     .refine(isNetworkAddress, ADDRESS_EXPECTED)
 
-/** Rows are looked up by name, and of these names every object of the language has one already. */
+/**
+ * Rejects names such as `constructor` that exist on every JavaScript object, because state rows are looked up by name.
+ */
 export function isUsableKey(name: string): boolean {
   return !(name in Object.prototype)
 }
 
 export const UNUSABLE_KEY = 'this word has a meaning of its own inside the program; choose another'
 
-/** What a person reads where a name has other letters. */
+/** The error message for a name with invalid characters. */
 export const NAME_EXPECTED =
   'a name of letters (a to z), digits, dots, dashes and underscores is expected, beginning with a letter or digit'
 
 /**
- * The name of a host, device or reference: a metric label, and a part of keys such as `HOST/PROBE` and
- * `outlet:DEVICE/OUTLET`, so it holds none of their separators.
+ * The schema of a host, device or reference name. Names appear in metric labels and in keys such as `HOST/PROBE` and
+ * `outlet:DEVICE/OUTLET`, so they may not contain those separators.
  */
 export const entryName = () =>
   z

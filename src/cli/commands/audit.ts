@@ -8,7 +8,7 @@ import type { Exit } from '../exit-codes.ts'
 type Options = { readonly all?: boolean; readonly json?: boolean; readonly offline?: boolean }
 type Audited = Result<{ findings: readonly AuditFinding[] }, CliFailure>
 
-/** Each node is looked at from inside, and its journal read. */
+/** The timeout is long because the audit inspects every node and reads its journal. */
 const TIMEOUT_MS = 120_000
 
 const EPILOGUE = `

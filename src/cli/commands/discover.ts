@@ -6,7 +6,7 @@ import type { Exit } from '../exit-codes.ts'
 
 type Options = DeviceOptions & { readonly wait: string; readonly json?: boolean }
 
-/** For `discover` and `init`: how to speak to a device that is not configured yet. */
+/** Adds the options that `discover` and `init` need to connect to a device that is not configured yet. */
 export function deviceOptions(command: Command): Command {
   const port = numberArgument(1, 65_535)
   return command

@@ -59,7 +59,9 @@ async function showing(cli: Cli, options: Options): Promise<(event: Event) => vo
   return (event) => terminal.out(eventLine(event, canvasOf(terminal)))
 }
 
-/** Reconnects for as long as it takes: what happens while the watchdog is restarted is printed when it is back. */
+/**
+ * Prints new events until interrupted. It keeps reconnecting, and catches up on the events it missed during a restart.
+ */
 async function follow(
   cli: Cli,
   client: Client,
@@ -91,7 +93,7 @@ async function follow(
   return 'ok'
 }
 
-/** Where a filter matched nothing yet, following begins after the newest event there is. */
+/** Returns the ID of the newest event. Following starts there if the filter has not matched any event yet. */
 async function newestId(client: Client): Promise<number | undefined> {
   const reply = await client.call('events', { query: { limit: 1 } })
   return reply.ok ? (reply.value.events[0]?.id ?? 0) : undefined

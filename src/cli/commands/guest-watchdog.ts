@@ -14,7 +14,7 @@ export function guestWatchdogCommand(cli: Cli): Command {
       .option('--json', 'as JSON')
       .action(async (guest: string, _options, self: Command) => {
         const { runGuestWatchdog } = await import('../guest-watchdog.ts')
-        // `guests` has --cluster and --json too, and takes them wherever they stand.
+        // The parent command `guests` also defines --cluster and --json, and consumes them in any position.
         cli.end(await runGuestWatchdog(cli, verb, guest, self.optsWithGlobals()))
       })
   const system = () => new Option('--os <system>', 'print the lines to paste for this system').choices(GUEST_SYSTEMS)

@@ -67,7 +67,7 @@ async function everywhere(client: Client, only: string | undefined): Promise<Rep
   )
 }
 
-/** Templates are shown to people, who see them counted; programs ask for them. */
+/** Reports whether a guest matches the filters. Templates always appear in the table, but in JSON only with --all. */
 function fits(guest: Guest, { all, node, tag, down, json }: Options): boolean {
   return (
     (all === true || json !== true || !guest.template) &&

@@ -65,7 +65,10 @@ async function check(cli: Cli, paths: readonly string[], options: Options): Prom
   return unread.length > 0 || images.some(({ state }) => state === 'unknown') ? 'unavailable' : 'ok'
 }
 
-/** Only by `--config`: in CI there is none, and one that happens to lie around is not meant. */
+/**
+ * Loads the `images` section only if `--config` is given. CI has no configuration, and a stray file must not be picked
+ * up.
+ */
 async function configuredSettings(cli: Cli) {
   if (cli.globals().config === undefined) return { ok: true, settings: undefined } as const
   const { configurationOf } = await import('../configuration.ts')

@@ -38,7 +38,7 @@ export function initCommand(cli: Cli): Command {
 async function initialise(cli: Cli, address: string, options: Options): Promise<Exit> {
   const { existsSync } = await import('node:fs')
   const { writeNew } = await import('../write-new.ts')
-  // Before anybody is asked for a password.
+  // Check the output file before prompting for a password.
   if (options.output !== '-' && existsSync(options.output)) {
     return fail(cli, {
       exit: 'cannotCreate',
@@ -80,7 +80,8 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
     cli.terminal.raw(text)
     return 'ok'
   }
-  // It names secrets and holds none; and copied as it is to /etc, the user of the service has to read it.
+  // The file is world-readable because it holds no secret values, and the service user must be able to read a copy in
+  // /etc.
   const written = writeNew(options.output, text, 0o644)
   if (!written.ok) return fail(cli, written)
   cli.terminal.out(
@@ -102,11 +103,11 @@ function parseHost(text: string): Host {
   return { text, name: name.trim(), address, outlet }
 }
 
-/** The device with its hosts; of a hub, one device for each switch that feeds a host. */
+/** Returns the device with its hosts. For a hub, it returns one device for each switch that powers a host. */
 function devicesOf(cli: Cli, found: DeviceFound & { ok: true }, hosts: readonly Host[]): InitialDevice[] {
   const { identity, setup, section } = found
   const isHub = setup.hubSchema !== undefined
-  // With one outlet and one host there is nothing to guess. A hub's only switch may be anything.
+  // One outlet and one host must belong together, except on a hub, whose only switch could control anything.
   const isObvious = !isHub && identity.outlets.length === 1 && hosts.length === 1 && hosts[0]?.outlet === undefined
   const outlets = identity.outlets.map((outlet) => ({
     ...outlet,
@@ -130,7 +131,9 @@ function hostOn({ outlet, alias }: InitialOutlet, hosts: readonly Host[]): Host 
   return hosts.find((host) => host.outlet === outlet) ?? hosts.find(isCalled)
 }
 
-/** Such a host is not in the file: nobody but its owner knows which outlet feeds it. */
+/**
+ * Warns about a `--host` that matches no outlet. It is left out of the file, because only the owner knows its outlet.
+ */
 function warnUnmatched(cli: Cli, { text, name, outlet }: Host, outlets: readonly InitialOutlet[]): void {
   if (outlets.some(({ host }) => host === name)) return
   const aliases = outlets.flatMap(({ alias }) => alias?.trim() || [])

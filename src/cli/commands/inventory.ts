@@ -2,7 +2,7 @@ import { Command, Option } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
-/** Every node is asked, also one that is not responding. */
+/** The timeout is long because every node is queried, including nodes that are not responding. */
 const TIMEOUT_MS = 120_000
 
 export function inventoryCommand(cli: Cli): Command {
@@ -13,16 +13,16 @@ export function inventoryCommand(cli: Cli): Command {
     .action(async ({ host }: { host?: string }) => cli.end(await inventory(cli, host)))
 }
 
-/** In the format of ansible-core's inventory plugin `script`; with `_meta` it does not ask for each host. */
+/** Prints the inventory for ansible-core's `script` plugin. `_meta` saves Ansible from making one call per host. */
 async function inventory(cli: Cli, only: string | undefined): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
-  // Ansible would connect to real machines that have the names of a lab's guests.
+  // A lab is used only on request, because Ansible would connect to real machines with the same names as its guests.
   const found = await clientOf(cli, cli.globals().lab !== undefined)
   if (!found.ok) return fail(cli, found)
   const reply = await found.client.call('inventory', { timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)
   const { hosts } = reply.value
-  // The playbooks' groups exist even where they are empty.
+  // The groups that the playbooks use must exist even if they are empty.
   const groups: Record<string, { hosts: string[] }> = { lxc_containers: { hosts: [] }, docker_vms: { hosts: [] } }
   for (const host of hosts) {
     for (const group of host.groups) {

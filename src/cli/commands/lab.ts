@@ -21,10 +21,10 @@ const ON_HOST = {
   shutdown: 'a host is shut down cleanly',
 } as const
 
-/** As all names in the lab are. */
+/** All names in the lab are lowercase. */
 const inLowerCase = (name: string) => name.toLowerCase()
 
-/** `lab` runs the lab; its subcommands order something from the lab that runs in another terminal. */
+/** Defines `lab`, which runs the lab. Its subcommands inject faults into a lab that is running in another terminal. */
 export function labCommand(cli: Cli): Command {
   const lab = new Command('lab')
     .description('a simulated cluster and strip on loopback, and the real watchdog on them')

@@ -5,7 +5,7 @@ import type { Exit } from '../exit-codes.ts'
 type RoleOptions = {
   readonly features?: string
   readonly user: string
-  /** False: it logs in with a password. */
+  /** The token name, or false if the user logs in with a password. */
   readonly token: string | false
   readonly pve: string
 }
@@ -51,7 +51,7 @@ async function role(cli: Cli, options: RoleOptions): Promise<Exit> {
   const features = await featuresOf(cli, options.features)
   if (!features.ok) return fail(cli, { exit: 'usage', sentence: features.sentence })
   const commands = roleCommands({ features: features.list, user, major, ...(token === false ? {} : { token }) })
-  // As they stand: they are copied, and run.
+  // The commands are printed without wrapping, so that they can be copied and run.
   cli.terminal.raw(`${commands.join('\n')}\n`)
   return 'ok'
 }
@@ -60,10 +60,10 @@ async function featuresOf(cli: Cli, given: string | undefined) {
   const { isFeature, PROXMOX_FEATURES } = await import('../../core/audit/access/features.ts')
   const among = (names: readonly string[]) => ({
     ok: true as const,
-    // Nothing works without looking.
+    // Every other feature depends on `views`.
     list: PROXMOX_FEATURES.filter((each) => each === 'views' || names.includes(each)),
   })
-  // Reading files and running commands as root in VMs is granted by name only.
+  // These features allow reading files and running commands as root in VMs, so `all` does not include them.
   const inGuests = ['guest-resets', 'guest-watchdog']
   if (given === 'all') return among(PROXMOX_FEATURES.filter((feature) => !inGuests.includes(feature)))
   if (given === undefined) return among(await configuredFeatures(cli))
@@ -74,7 +74,10 @@ async function featuresOf(cli: Cli, given: string | undefined) {
   return { ok: false as const, sentence }
 }
 
-/** A configuration that is not there yet, or is wrong, is no reason not to print them: it may be what they are for. */
+/**
+ * Returns the features that the configuration needs. A missing or invalid configuration yields the defaults, since the
+ * role is often created first.
+ */
 async function configuredFeatures(cli: Cli): Promise<readonly string[]> {
   const { configurationOf } = await import('../configuration.ts')
   const { configuredClusters } = await import('../../app/proxmox/configured.ts')

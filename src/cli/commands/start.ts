@@ -4,7 +4,7 @@ import type { Exit } from '../exit-codes.ts'
 import { startLabRun } from './lab.ts'
 import { run } from './run.ts'
 
-/** What a bare `npm start` does: the configured watchdog, or the lab where no configuration was meant at all. */
+/** Defines the command behind `npm start`. It runs the watchdog, or the lab if there is no configuration at all. */
 export function startCommand(cli: Cli): Command {
   return new Command('start')
     .description('run the watchdog if a file or the environment configures it; otherwise start the lab')

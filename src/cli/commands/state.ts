@@ -2,7 +2,7 @@ import { Command } from 'commander'
 import { type Cli, fail } from '../cli.ts'
 import type { Exit } from '../exit-codes.ts'
 
-/** A large history takes its time to copy. */
+/** A large event history can take minutes to copy. */
 const BACKUP_TIMEOUT_MS = 10 * 60_000
 
 export function stateCommand(cli: Cli): Command {
@@ -42,7 +42,7 @@ const BESIDE_THE_STATE = {
 async function leftOut(directory: string): Promise<string[]> {
   const { readdir } = await import('node:fs/promises')
   const { join } = await import('node:path')
-  // A directory that cannot be listed may hold all of them.
+  // If the directory cannot be listed, assume that all of the files exist.
   const present = await readdir(directory).catch(() => Object.keys(BESIDE_THE_STATE))
   return [
     'the configuration file, and the environment variables of the service',

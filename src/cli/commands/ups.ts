@@ -137,7 +137,7 @@ function addChanging(ups: Command, cli: Cli): void {
     })
 }
 
-/** The UPS as the watchdog has it; where none runs the command itself says so. */
+/** Returns the UPS name in its configured case. If no watchdog is running, the command reports that later. */
 async function named(cli: Cli, given: string | undefined): Promise<string | undefined> {
   if (given === undefined) return undefined
   const { clientOf } = await import('../client.ts')

@@ -11,7 +11,7 @@ type Options = {
   readonly netconsole?: string
 }
 
-/** The watchdog itself looks into it where nobody has. */
+/** The watchdog may have to investigate the reboot first. */
 const TIMEOUT_MS = 30_000
 
 const EPILOGUE = `
@@ -68,7 +68,7 @@ async function ask(cli: Cli, given: string, { boot, json }: Options): Promise<Ex
     return found.client.call('reboots', { node, query, timeoutMs: TIMEOUT_MS })
   }
   const all = await call({})
-  // What is not among them the watchdog itself says best.
+  // If the reboot is not in the list, request it by number to get the watchdog's own explanation.
   const reply = all.ok && !all.value.reboots.some((each) => each.boot === boot) ? await call({ boot }) : all
   if (!reply.ok) return fail(cli, reply)
   const reboot = reply.value.reboots.find((each) => each.boot === boot)

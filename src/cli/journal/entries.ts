@@ -3,7 +3,7 @@ import { decoded } from './raw-lines.ts'
 
 type Fields = Map<string, string>
 
-/** Of everything that a journal keeps of an entry. */
+/** The journal fields that are needed to rebuild a log line. */
 const WANTED: ReadonlySet<string> = new Set([
   '__REALTIME_TIMESTAMP',
   '_BOOT_ID',
@@ -16,14 +16,17 @@ const WANTED: ReadonlySet<string> = new Set([
 ])
 const MAX_VALUE = 8_192
 
-/** `    MESSAGE=words` (verbose), `MESSAGE=words` (export). */
+/**
+ * Matches a field such as `MESSAGE=text`. The verbose format indents it by four spaces, and the export format does not.
+ */
 const FIELD = /^( {4})?([A-Z0-9_]+)=(.*)$/s
-/** `Fri 2026-11-20 19:19:22.498656 UTC [s=6c...;i=1;b=...]`, before the fields of a verbose entry. */
+/** Matches the header of a verbose entry, such as `Fri 2026-11-20 19:19:22.498656 UTC [s=6c...;i=1;b=...]`. */
 const VERBOSE = /^(\S+ \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\S* \S+) \[s=[0-9a-f]+;/
 
 /**
- * Makes lines as journalctl writes them by itself out of entries in the forms for machines: json, json-pretty, json-sse,
- * json-seq, export and verbose (systemd 257, src/shared/logs-show.c). Other lines pass. Bytes go in, text comes out.
+ * Converts journalctl's structured formats to ordinary log lines. It handles json, json-pretty, json-sse, json-seq,
+ * export and verbose (systemd 257, src/shared/logs-show.c), and passes other lines through. The input is raw bytes and
+ * the output is decoded text.
  */
 export class Entries {
   #fields: Fields | undefined
@@ -37,7 +40,7 @@ export class Entries {
     const text = line.endsWith('\r') ? line.slice(0, -1) : line
     if (this.#object !== undefined) return this.#takeObject(text, this.#object)
     const first = text.charCodeAt(0)
-    // `{`, the mark of json-seq, and `data: ` of json-sse.
+    // A JSON entry starts with `{`, the record separator of json-seq, or the `data: ` of json-sse.
     if (first === 0x7b || first === 0x1e || text.startsWith('data: {')) {
       const json = text.slice(text.indexOf('{'))
       if (json !== '{') return this.#fromJson(json)
@@ -52,7 +55,7 @@ export class Entries {
     return this.#begins(text) ? [] : [decoded(text)]
   }
 
-  /** The last entry has nothing behind it that would end it. */
+  /** Flushes the last entry, which has no terminator. */
   end(): readonly string[] {
     const fields = this.#fields
     this.#fields = undefined
@@ -83,15 +86,15 @@ export class Entries {
     return []
   }
 
-  /** A value with control characters in it: its length in eight bytes, the lowest first, then itself. */
+  /** Reads a binary field, which is a 64-bit little-endian length followed by the value. */
   #takeBinary(line: string, binary: { readonly name: string; text: string }): readonly string[] {
     binary.text = binary.text === '' ? `${line}\n` : `${binary.text}${line}\n`
     if (binary.text.length < 8) return []
     let length = 0
     for (let index = 7; index >= 0; index -= 1) length = length * 256 + binary.text.charCodeAt(index)
-    // A line end follows it.
+    // The value is followed by a newline.
     if (binary.text.length <= 8 + length) {
-      // Of a core dump only the end has to be found: what was read counts as a shorter value.
+      // A huge value such as a core dump is truncated, and its length is reduced by the bytes that were dropped.
       const over = binary.text.length - 8 - MAX_VALUE
       if (over > 0) binary.text = `${lengthBytes(length - over)}${binary.text.slice(8, 8 + MAX_VALUE)}`
       return []
@@ -115,7 +118,7 @@ export class Entries {
     for (const name of WANTED) {
       const value = entry[name]
       const first = Array.isArray(value) && typeof value[0] !== 'number' ? value[0] : value
-      // Bytes where the value is not UTF-8 or holds control characters.
+      // journalctl writes an array of bytes if the value is not UTF-8 or contains control characters.
       if (Array.isArray(first)) fields.set(name, decoded(Buffer.from(first as number[]).toString('latin1')))
       else if (typeof first === 'string' || typeof first === 'number') fields.set(name, `${first}`)
     }
@@ -126,12 +129,12 @@ export class Entries {
     const of = (name: string) => fields.get(name)
     const at = Number(of('__REALTIME_TIMESTAMP')) / 1000
     const stamp = this.#stamp ?? (at > 0 && at < 8e15 ? new Date(at).toISOString() : undefined)
-    // journalctl sets the further lines of a message apart, too.
+    // Only the first line of a message is kept. journalctl also prints the others separately.
     const message = of('MESSAGE')?.split('\n', 1)[0]
     if (stamp === undefined || message === undefined) return []
     const pid = of('_PID') ?? of('SYSLOG_PID')
     const speaker = of('SYSLOG_IDENTIFIER') ?? of('_COMM')
-    // With --output-fields=MESSAGE the source is unknown: this is not a journal line.
+    // With --output-fields=MESSAGE the source is unknown, so a full journal line cannot be built.
     if (speaker === undefined) return [message]
     const by = `${speaker}${pid === undefined ? '' : `[${pid}]`}`
     const line = `${stamp} ${of('_HOSTNAME') ?? 'localhost'} ${by}: ${message}`
@@ -142,7 +145,7 @@ export class Entries {
   }
 }
 
-/** The first value counts: what a message holds behind a line end is no field. */
+/** Stores a field. The first value wins, so that later lines of a multi-line message cannot pose as fields. */
 function put(fields: Fields, name: string, value: string): void {
   if (WANTED.has(name) && !fields.has(name)) fields.set(name, decoded(value.slice(0, MAX_VALUE)))
 }

@@ -8,12 +8,12 @@ import { Entries } from './entries.ts'
 import { decoded, NoText, rawLines } from './raw-lines.ts'
 
 export type RebootFiles = {
-  /** The boot that ended; with several boots in it the last but one, and the last is the next. `-` for standard input. */
+  /** The journal of the boot that ended, or `-` for standard input. If it has several boots, the last two are used. */
   readonly journal: string
-  /** The boot after it. */
+  /** The journal of the following boot. */
   readonly current?: string
   readonly netconsole?: string
-  /** Which reboot in a journal of several boots; -1 is the newest. */
+  /** Selects the reboot in a journal with several boots. -1 is the most recent. */
   readonly boot?: number
 }
 
@@ -22,8 +22,8 @@ type Judged = Result<{ node: string; verdict: RebootVerdict }>
 const REMEDY = 'Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.'
 
 /**
- * Why a machine rebooted, by files alone: in any form that journalctl, rsyslog and dmesg write, of any size. What cannot
- * be read is refused, never judged.
+ * Determines the cause of a reboot from log files of any size, in any format that journalctl, rsyslog or dmesg writes.
+ * Unreadable input is an error and never leads to a guess.
  */
 export async function judgeFiles(files: RebootFiles, node: string | undefined, now = new Date()): Promise<Judged> {
   const boot = files.boot ?? -1
@@ -43,7 +43,7 @@ export async function judgeFiles(files: RebootFiles, node: string | undefined, n
   const isLast = previous === boots.at(-1)
   const name = node ?? hostOf(previous) ?? hostOf(next ?? []) ?? 'the node'
   const ofKernel = previous.every(({ identifier }) => identifier === 'kernel')
-  // The kernel's own buffer is that of the boot that runs: what it says of the one before stands at its begin.
+  // dmesg output comes from the current boot, and its first lines carry the evidence about the previous one.
   const begin = next ?? (ofKernel && hostOf(previous) === undefined ? previous : undefined)
   const verdict = classifyReboot({
     node: name,
@@ -71,14 +71,17 @@ const record = (lines: readonly JournalLine[], endMissing: boolean): BootRecord 
   return { lines: lines.map(({ text }) => text), endMissing }
 }
 
-/** No machine dies, starts and hands out its journal within a minute; and who asks a living one is written down in it. */
+/**
+ * A journal whose last line is more recent than this belongs to a running boot. No machine reboots and exports its
+ * journal that quickly, and logging in to export it adds a line.
+ */
 const STILL_WRITTEN_MS = 60_000
 
 function isStillWritten(lines: readonly JournalLine[], now: Date): boolean {
   const last = lines.at(-1)
   if (last?.host === undefined) return false
   const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000)
-  // The short form has no year and, as the long one, the time of its machine's zone: ours, or UTC.
+  // The short format has no year. Both formats use the time zone of the source machine, assumed to be ours or UTC.
   const moments = [now, local].flatMap((date) => {
     const short = `${date.toUTCString().slice(8, 11)} ${date.toISOString().slice(8, 10)} ${date.toISOString().slice(11, 19)}`
     return [parseLine(`${date.toISOString()} x y: `), parseLine(`${short} x y: `)]
@@ -91,13 +94,13 @@ const hostOf = (lines: readonly JournalLine[]) => lines.find(({ host }) => host 
 const nameOf = (file: string) => (file === '-' ? 'standard input' : file)
 
 type Journal = {
-  /** The newest of them, the older one first; none is empty. */
+  /** The most recent boots, oldest first. None of them is empty. */
   readonly boots: readonly (readonly JournalLine[])[]
-  /** It ends in the middle of a line, or where a pager stood. */
+  /** True if the journal ends in the middle of a line or at a pager prompt. */
   readonly isCut: boolean
 }
 
-/** What a pager leaves at its lower edge, and at the end of a capture before the next line. */
+/** Matches a pager's status text, which may be on its own line or glued to the start of the next one. */
 const PAGER = /^(?:lines \d+-\d+(?:\/\d+)?(?: \(END\)| \d+%)?|\(END\))(?: +|$)/
 const PAGER_IN_THE_MIDDLE = /^lines \d+-\d+(?:\/\d+)?(?: \d+%)?$/
 
@@ -128,10 +131,10 @@ async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
   return { ok: false, sentence: `${nameOf(file)} holds ${refusal ?? `no line of a journal: ${seen}`}. ${REMEDY}` }
 }
 
-/** A time of day near the begin: this was meant to be a line of a log. */
+/** Matches a time of day near the start of a line, which suggests a log line. */
 const TIMED = /^.{0,40}?\d\d?[:.h]\d\d[:.m]\d\d/
 
-/** The lines of one boot, or why they cannot be judged. What a login or a prompt left among them is left out. */
+/** Parses the lines of one boot, and sets `why` if they are unusable. Login banners and shell prompts are skipped. */
 function readable(texts: readonly string[]): { readonly lines: readonly JournalLine[]; readonly why?: string } {
   const lines: JournalLine[] = []
   let unread: string | undefined
@@ -158,7 +161,10 @@ function readable(texts: readonly string[]): { readonly lines: readonly JournalL
   return { lines }
 }
 
-/** `less -S`, in which journalctl shows itself, ends what is wider than the terminal with `>`, journalctl with `…`. */
+/**
+ * Detects lines truncated to the terminal width. journalctl's pager (`less -S`) ends them with `>`, and journalctl
+ * itself with `…`.
+ */
 function isCutOffAtTheRight(lines: readonly JournalLine[]): boolean {
   const width = lines.reduce((max, { text }) => Math.max(max, text.length), 0)
   const widest = lines.filter(({ text }) => text.length === width && /[>…]$/.test(text))
@@ -166,12 +172,12 @@ function isCutOffAtTheRight(lines: readonly JournalLine[]): boolean {
 }
 
 const DISORDER = 'an older part after a newer one: put the oldest file first (cat syslog.1 syslog)'
-/** A clock that was wrong at the start is set right by less than that. */
+/** A clock correction after boot is assumed to be smaller than this. */
 const DISORDER_MS = 12 * 3_600_000
 
 function isInOrder(boots: readonly (readonly JournalLine[])[]): boolean {
   const ends = boots.flatMap((lines) => [lines[0], lines.at(-1)]).filter((line) => line !== undefined)
-  // Times since a start are those of one boot alone.
+  // Timestamps relative to boot cannot be compared across boots.
   if (ends.some(({ host, timeMs, uptimeS }) => host === undefined || timeMs === (uptimeS ?? -1) * 1000)) return true
   const [first, last] = [ends[0], ends.at(-1)]
   return first === undefined || last === undefined || betweenMs(first, last) > -DISORDER_MS
@@ -179,7 +185,7 @@ function isInOrder(boots: readonly (readonly JournalLine[])[]): boolean {
 
 const shortened = (text: string) => (text.length > 80 ? `${text.slice(0, 79)}…` : text)
 
-/** Of netconsole the end counts. */
+/** Only the end of a netconsole log matters. */
 const MAX_LINES = 10_000
 
 async function newestLines(file: string): Promise<Result<{ lines: readonly string[] }>> {
@@ -192,7 +198,7 @@ async function newestLines(file: string): Promise<Result<{ lines: readonly strin
   return read.ok ? { ok: true, lines } : read
 }
 
-/** `cut` is what stands behind the last line end. */
+/** Passes each line of a file to `take`. `cut` is the text after the last newline. */
 async function reading(file: string, take: (line: string) => void): Promise<Result<{ cut: string }>> {
   let cut = ''
   try {

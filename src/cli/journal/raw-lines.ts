@@ -1,14 +1,14 @@
 import { createReadStream } from 'node:fs'
 import { createGunzip } from 'node:zlib'
 
-/** Why a file is not text: what it is, and how to make text of it. */
+/** Thrown if a file is not text. The message says what the file is and how to convert it. */
 export class NoText extends Error {}
 
 const CHUNK_BYTES = 256 * 1024
-/** One entry as JSON may hold a core dump; what is longer is cut. */
+/** Longer lines are truncated. A single JSON entry may contain a whole core dump. */
 const MAX_LINE = 1024 * 1024
 
-/** By their first bytes. */
+/** Binary formats, identified by their magic bytes. */
 const NO_TEXT: readonly (readonly [string, (file: string) => string])[] = [
   ['LPKSHHRH', (file) => `is journald’s own file, not a text: journalctl --file ${file} -o short-iso-precise`],
   ['\u00fd7zXZ', (file) => `is compressed: xz -dc ${file}`],
@@ -17,16 +17,16 @@ const NO_TEXT: readonly (readonly [string, (file: string) => string])[] = [
 ]
 
 /**
- * The lines of a file, or of standard input with `-`, many at a time and never more than a few chunks in memory. One
- * character is one byte: `decoded` makes text of it. `ending` is called at the end, with what stands behind the last
- * line end. Throws NoText, and what the file system throws.
+ * Streams the lines of a file (`-` for standard input) in batches, using bounded memory. Each character is one raw
+ * byte, and `decoded` converts a line to text. `ending` is called at the end with the text after the last newline.
+ * Throws if the file is not text or cannot be read.
  */
 export async function* rawLines(file: string, ending: (cut: string) => void): AsyncGenerator<readonly string[]> {
   const input = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES })
   let rest = ''
   for await (const chunk of asText(input, file)) {
     const text = chunk.toString('latin1')
-    // The rest of a line that is too long already is not even looked at.
+    // Skip the rest of a line that is already too long.
     const from = rest.length < MAX_LINE ? 0 : text.indexOf('\n')
     if (from < 0) continue
     const lines = `${rest}${text.slice(from)}`.split('\n')
@@ -40,7 +40,7 @@ export async function* rawLines(file: string, ending: (cut: string) => void): As
 async function* asText(input: AsyncIterable<Buffer>, file: string): AsyncGenerator<Buffer> {
   const chunks = input[Symbol.asyncIterator]()
   let first = Buffer.alloc(0)
-  // A pipe may give its first bytes one by one.
+  // A pipe may deliver the first bytes one at a time.
   while (first.length < 8) {
     const next = await chunks.next()
     if (next.done === true) break
@@ -67,7 +67,7 @@ async function* asText(input: AsyncIterable<Buffer>, file: string): AsyncGenerat
   }
 }
 
-/** PowerShell writes UTF-16 into files. */
+/** Detects UTF-16, which PowerShell uses for redirected output. */
 function wideEncoding(begin: string): 'utf-16le' | 'utf-16be' | undefined {
   if (begin.startsWith('\u00ff\u00fe') || /^(?:[^\0]\0){4}$/.test(begin)) return 'utf-16le'
   return begin.startsWith('\u00fe\u00ff') || /^(?:\0[^\0]){4}$/.test(begin) ? 'utf-16be' : undefined
@@ -76,7 +76,7 @@ function wideEncoding(begin: string): 'utf-16le' | 'utf-16be' | undefined {
 const BEYOND_ASCII = /[\u0080-\u00ff]/
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
-/** The text of a line of bytes: UTF-8, or Latin-1 where it is none. */
+/** Decodes a line of raw bytes as UTF-8, falling back to Latin-1. */
 export function decoded(line: string): string {
   if (!BEYOND_ASCII.test(line)) return line
   try {

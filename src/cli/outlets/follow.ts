@@ -9,22 +9,24 @@ import { type Paint, painter, SEVERITY_STYLE, tame } from '../text/paint.ts'
 import { concerns, Progress, type Subject, subjectOf, type Wanted } from './progress.ts'
 
 const EVERY_MS = 500
-/** Polls without a power operation before it counts that the outlet was as wanted already, */
+/**
+ * After this many polls without a power operation, an outlet that is already in the requested state counts as success.
+ */
 const SETTLED = 3
-/** and before it is said that nothing can be seen. */
+/** After this many polls without a power operation, the outcome is reported as unknown. */
 const PATIENCE = 20
 
 export type Followed = {
   readonly subject: Subject
   readonly wanted: Wanted
   readonly operation: string | undefined
-  /** Events after this one belong to the order. */
+  /** Only events after this ID belong to the request. */
   readonly afterId: number
 }
 
 /**
- * Prints each step of an order until its end. The history is read again and again rather than streamed: a watchdog that
- * is restarted in the middle continues the operation, and then so does this.
+ * Prints each step of a power request until it ends. It polls the event history instead of streaming it, so that it can
+ * keep following the operation across a restart of the watchdog.
  */
 export async function followOrder(cli: Cli, client: Client, followed: Followed): Promise<Exit> {
   const stop = interruption()
@@ -62,7 +64,9 @@ export async function followOrder(cli: Cli, client: Client, followed: Followed):
   })
 }
 
-/** The status is taken first: whatever has ended in it is in the history that is read after it. */
+/**
+ * Fetches the status before the events, so that the events include the end of any operation missing from the status.
+ */
 async function look(client: Client, after: number) {
   const status = await client.call('status')
   if (!status.ok) return [undefined, undefined] as const
@@ -75,14 +79,14 @@ function isVerifying(status: Status, { wanted, subject }: Followed): boolean {
   return status.hosts.find(({ name }) => name === subject.host)?.mapping.verifying !== undefined
 }
 
-/** An order for what is the case already starts no power operation. */
+/** Reports whether the outlets are already in the requested state, in which case no power operation is started. */
 function isAsWanted(status: Status, { wanted, subject }: Followed): boolean {
   if (wanted !== 'on' && wanted !== 'off') return false
   const outlets = (subjectOf(status, subject.target)?.outlets ?? []).filter(({ level }) => (level ?? 0) === 0)
   return outlets.length > 0 && outlets.every(({ state }) => state === wanted)
 }
 
-/** Printed steps stay; on a terminal the line below them says what is being waited for. */
+/** Prints the steps of an operation. On a terminal, a status line below them shows what it is waiting for. */
 class View {
   readonly #cli: Cli
   readonly #paint: Paint

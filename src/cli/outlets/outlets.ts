@@ -43,7 +43,7 @@ export type SwitchOptions = {
 
 type Times = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
-/** Says what will happen, asks, orders it, and prints each step until the end. */
+/** Asks for confirmation, sends the power request, and prints each step until it ends. */
 export async function switchOutlet(cli: Cli, wanted: Wanted, target: string, options: SwitchOptions): Promise<Exit> {
   const times = await timesOf(wanted, options)
   if (!times.ok) return fail(cli, times)
@@ -111,7 +111,7 @@ async function newestId(client: Client): Promise<Reply<number>> {
 
 type Details = { readonly protected?: boolean; readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
-/** What an order will do, for the person who is about to agree to it. */
+/** Describes what a request will do, for the confirmation prompt. */
 function foretell(status: Status, subject: Subject, wanted: Wanted, times: Details): string {
   const host = status.hosts.find(({ name }) => name === subject.host)
   const lines = switchedLines(subject.outlets, host, wanted)

@@ -23,7 +23,7 @@ function exitAfter(
   return progress.exit
 }
 
-describe('the end of an order', () => {
+describe('Progress', () => {
   it.each([
     ['cycle', ['cycle-planned', 'cycle-begun', 'outlets-off', 'outlets-turning-on', 'cycle-done'], 'ok'],
     ['cycle', ['cycle-planned', 'cycle-abandoned'], 'abandoned'],
@@ -38,15 +38,15 @@ describe('the end of an order', () => {
     ['verify', ['cycle-planned', 'cycle-done', 'mapping-verified'], 'ok'],
     ['verify', ['cycle-planned', 'cycle-done', 'mapping-unproven'], 'unproven'],
     ['verify', ['cycle-planned', 'mapping-suspect', 'cycle-cut-short', 'switched-on'], 'unproven'],
-  ] as const)('%s after %j', (wanted, codes, exit) => {
+  ] as const)('a request for %s has the expected exit status after the events %j', (wanted, codes, exit) => {
     expect(exitAfter(wanted, codes)).toBe(exit)
   })
 
-  it('learns its power operation from the event that announces it', () => {
+  it('Progress learns the ID of its operation from the event that announces it', () => {
     expect(exitAfter('cycle', ['cycle-planned', 'cycle-done'], undefined)).toBe('ok')
   })
 
-  it('is not that of another host or power operation', () => {
+  it('Progress ignores the events of other hosts and operations', () => {
     const progress = new Progress(subject, 'cycle', 'plan-1')
     expect(progress.take(event('cycle-done', { host: 'pve2', operation: 'plan-2' }))).toBe(false)
     expect(progress.take(event('storm', { host: undefined, operation: undefined }))).toBe(false)

@@ -4,15 +4,15 @@ import type { Status } from '../../api/status.ts'
 import { findName } from '../../core/find-name.ts'
 import type { Exit } from '../exit-codes.ts'
 
-/** What an operator pointed at: a host, or an outlet by DEVICE/OUTLET. */
+/** The target of a power command, which is either a host or an outlet given as DEVICE/OUTLET. */
 export type Subject = {
-  /** As the order names it. */
+  /** The name of the target as it is sent in the request. */
   readonly target: string
   readonly host?: string
   readonly outlets: readonly Outlet[]
 }
 
-/** Undefined where nothing of that name is known. */
+/** Looks up a host or outlet by name. Returns undefined if there is none. */
 export function subjectOf(status: Status, name: string): Subject | undefined {
   const all = [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]
   const nameOf = ({ device, outlet }: Outlet) => `${device}/${outlet}`
@@ -24,12 +24,12 @@ export function subjectOf(status: Status, name: string): Subject | undefined {
   return outlet === undefined ? undefined : { target, host: outlet.host, outlets: [outlet] }
 }
 
-/** Whether a power operation is about the subject, however it names it. */
+/** Reports whether a power operation affects the subject, under any of its names. */
 export function concerns(operation: Pick<Operation, 'target'>, subject: Subject): boolean {
   return isAbout(operation.target, subject)
 }
 
-/** An outlet that is all of a host's power means that host, so either name may come back. */
+/** The watchdog treats a host's only outlet as the host itself, so it may report either name. */
 function isAbout(target: string | undefined, subject: Subject): boolean {
   return (
     target !== undefined &&
@@ -39,7 +39,7 @@ function isAbout(target: string | undefined, subject: Subject): boolean {
 
 export type Wanted = 'on' | 'off' | 'cycle' | 'verify'
 
-/** How a power operation of each kind can end, by the event that reports it. */
+/** Maps the final event of each kind of power operation to an exit status. */
 const ENDS: Readonly<Record<Wanted, Readonly<Record<string, Exit>>>> = {
   cycle: { 'cycle-done': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
   off: { 'outlets-off': 'ok', 'cycle-failed': 'failed', 'cycle-abandoned': 'abandoned', 'switched-on': 'cutShort' },
@@ -60,7 +60,7 @@ const ENDS: Readonly<Record<Wanted, Readonly<Record<string, Exit>>>> = {
   },
 }
 
-/** What was seen of one order so far. Fed with events in the order of their ids; decides nothing about time. */
+/** Tracks the progress of one request. It must receive events in ID order, and leaves timeouts to the caller. */
 export class Progress {
   readonly #subject: Subject
   readonly #wanted: Wanted
@@ -74,12 +74,12 @@ export class Progress {
     if (operation !== undefined) this.#operations.add(operation)
   }
 
-  /** An operation that the status shows for the subject belongs to the order: a target has only one. */
+  /** Attributes an operation from the status to this request. That is safe because a target has only one at a time. */
   adopt(operation: string): void {
     this.#operations.add(operation)
   }
 
-  /** Whether the event belongs to the order, and so is worth printing. */
+  /** Processes an event, and returns true if it belongs to the request and should be printed. */
   take(event: Event): boolean {
     if (event.code === 'cycle-planned' && isAbout(event.host, this.#subject) && event.operation !== undefined) {
       this.#operations.add(event.operation)
@@ -89,7 +89,7 @@ export class Progress {
     if (!ours) return false
     if (event.code === 'mapping-suspect') this.#suspect = true
     const end = ENDS[this.#wanted][event.code]
-    // A fallback starts again after a failure: the later end counts.
+    // A fallback restarts the operation after a failure, so the last outcome wins.
     if (end !== undefined) this.exit = this.#suspect && end !== 'ok' ? 'unproven' : end
     if (event.code === 'cycle-fallback' || event.code === 'cycle-planned') this.exit = undefined
     return true

@@ -10,13 +10,15 @@ export type Checked = {
   readonly findings: readonly PlacedFinding[]
   readonly deadMan: readonly Way[]
   readonly critical: readonly Way[]
-  /** YAML to paste, where there is reason to. */
+  /** The receiver YAML to paste into the file, if one is needed. */
   readonly receiver?: string | undefined
 }
 
 const STYLES: Readonly<Record<PlacedFinding['severity'], Style>> = { error: 'red', warning: 'yellow', note: 'cyan' }
 
-/** Every trap with its place, why it hurts and what to do; then where alerts go, and the receiver to paste. */
+/**
+ * Renders each finding with its position, impact and remedy, followed by the alert routes and the receiver to paste.
+ */
 export function renderCheck(checked: Checked, deadMan: string, canvas: Canvas): string {
   const { findings, file } = checked
   const { paint, columns } = canvas
@@ -26,7 +28,7 @@ export function renderCheck(checked: Checked, deadMan: string, canvas: Canvas): 
   lines.push(wrap(`  ${tame(deadMan)} goes to ${waysWords(checked.deadMan)}.`, columns, '  '))
   lines.push(wrap(`  A critical alert goes to ${waysWords(checked.critical)}.`, columns, '  '))
   if (checked.receiver !== undefined) {
-    // As it stands: a line that was broken would not do in a file.
+    // The YAML is not wrapped, because that would make it invalid.
     lines.push('', paint('bold', 'To paste into it, with a token for each relay:'), '', checked.receiver.trimEnd())
   }
   return lines.join('\n')
@@ -61,7 +63,7 @@ function waysWords(ways: readonly Way[]): string {
     .join(' and to ')
 }
 
-/** The same for programs. */
+/** Returns the result of the check for `--json`. */
 export function checkAsJson({ file, findings, deadMan, critical, receiver }: Checked): object {
   return withBothNames('alertmanager check --json', {
     file,
@@ -81,7 +83,7 @@ export function checkAsJson({ file, findings, deadMan, critical, receiver }: Che
   })
 }
 
-/** `route.routes[0].receiver`. */
+/** Formats a path like `route.routes[0].receiver`. */
 function pathWords(path: PlacedFinding['path']): string {
   return path.reduce<string>(
     (text, step) => `${text}${typeof step === 'number' ? `[${step}]` : text === '' ? step : `.${step}`}`,

@@ -25,7 +25,7 @@ const report = (id: number) => (on: Canvas) => renderAlert(alertReportOf(alertin
 const canvas = { paint, columns: 0 }
 const lines = (all: readonly string[]) => all.join('\n')
 
-describe('what a person reads of alerts', () => {
+describe('rendering of alerts', () => {
   it.each([
     [
       'alerts-list',
@@ -72,11 +72,11 @@ describe('what a person reads of alerts', () => {
           ),
         ),
     ],
-  ])('%s', async (name, text) => {
+  ])('the screen %s matches its golden file', async (name, text) => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden(name))
   })
 
-  it('shows what became of each message', () => {
+  it('the messages table shows the outcome of each message', () => {
     const view = (over: Parameters<typeof delivery>[1]) => deliveryOf(delivery(1, over), NOON)
     const table = messagesTable(
       [
@@ -91,7 +91,7 @@ describe('what a person reads of alerts', () => {
     expect(table[3]).toContain('rejected: it answered 400')
   })
 
-  it('takes nothing from a label, an annotation or a channel as a command to the terminal', () => {
+  it('escape sequences in labels, annotations and channels are neutralized', () => {
     const evil = '\u001b[2J\u0007x\r\ny\u202e\u2028z'
     const hostile = incident(1, {
       labels: { alertname: evil, [`na${evil}me`]: evil },
@@ -124,12 +124,12 @@ describe('what a person reads of alerts', () => {
     expect(texts.join('\n')).toContain('\\u001b[2J\\u0007x y\\u202e z')
   })
 
-  it('keeps a table readable, however long a text is', () => {
+  it('long texts do not make an alert table unreadable', () => {
     const long = incident(1, { labels: { alertname: 'x'.repeat(9000) }, annotations: { summary: 'y😀'.repeat(5000) } })
     for (const line of alertsTable([alertOf(long, NOON)], canvas)) expect([...line].length).toBeLessThan(250)
   })
 
-  it('names a server that is away, and calls a channel failing only where no server is there', () => {
+  it('the alert summary names an unreachable server, and calls a channel failing only if no server responds', () => {
     const status = alerting.status()
     const servers = [{ name: 'a:9093' }, { name: 'b:9093', awaySinceMs: NOON.wallMs - 5 * MINUTE }]
     const briefs = [{}, { failingSinceMs: NOON.wallMs - HOUR }].map((own) => {
@@ -141,7 +141,7 @@ describe('what a person reads of alerts', () => {
     expect(briefs[1]).not.toContain('b:9093')
   })
 
-  it('is coloured where that is wanted', () => {
+  it('the alerts table is coloured if colour is enabled', () => {
     const [, line = ''] = alertsTable([alertOf(incident(1), NOON)], { paint: painter(true), columns: 0 })
     expect(forTerminal(line)).toContain('\u001b[31mcritical\u001b[0m')
   })

@@ -21,7 +21,7 @@ const ALERT_STYLE: Readonly<Record<Alert['severity'], Style | undefined>> = {
   emergency: 'red',
 }
 
-/** A summary is from outside and may be a whole page. */
+/** Summaries come from other systems and can be very long. */
 const MAX_SUMMARY = 100
 
 const COLUMNS = [
@@ -36,7 +36,7 @@ const COLUMNS = [
 
 const RANK: Readonly<Record<Alert['severity'], number>> = { emergency: 0, critical: 1, warning: 2, info: 3 }
 
-/** One row an alert: what fires first, the worst on top, else in the order given. */
+/** Renders one row per alert. Firing alerts come first, sorted by severity, and ties keep their order. */
 export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] {
   const rankOf = ({ status, severity, muted }: Alert) =>
     status === 'resolved' ? 20 : RANK[severity] + (muted === undefined ? 0 : 10)
@@ -57,7 +57,7 @@ function stateOf({ status, muted }: Alert): string {
   return status === 'firing' && muted !== undefined ? 'muted' : status
 }
 
-/** One alert with everything that is known of it. */
+/** Renders one alert in full detail. */
 export function renderAlert(report: AlertReport, canvas: Canvas): string {
   const { alert, timeline, deliveries, extra } = report
   const inside = { ...canvas, columns: canvas.columns === 0 ? 0 : canvas.columns - 2 }
@@ -117,7 +117,7 @@ const STATE_STYLE: Readonly<Record<Delivery['state'], Style | undefined>> = {
   dead: 'red',
 }
 
-/** The messages about one alert. */
+/** Renders the notifications that were sent for one alert. */
 export function messagesTable(deliveries: readonly Delivery[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },
@@ -140,7 +140,7 @@ export function messagesTable(deliveries: readonly Delivery[], canvas: Canvas): 
   return table(columns, rows, canvas)
 }
 
-/** Dead letters, with the numbers that `alerts replay` takes. */
+/** Renders the dead letters with the IDs that `alerts replay` accepts. */
 export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas): string[] {
   const columns = [
     { title: 'ID', right: true },
@@ -165,7 +165,7 @@ export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas
 
 const MAX_MATCHERS = 80
 
-/** One line a silence, with the number that `alerts unsilence` takes. */
+/** Renders the silences with the IDs that `alerts unsilence` accepts. */
 export function silencesTable(silences: readonly Silence[], canvas: Canvas): string[] {
   const columns = [
     { title: 'ID', right: true },
@@ -187,7 +187,7 @@ export function silencesTable(silences: readonly Silence[], canvas: Canvas): str
 const PROOFS = { accepted: 'accepted', 'read-back': 'read back', returned: 'came back' } as const
 const MAX_SENTENCE = 120
 
-/** What came of a drill or a test on each channel: how fast, and by which proof. */
+/** Renders the result of a drill or test for each channel, with its latency and proof of delivery. */
 export function legsTable(legs: readonly DrillLeg[], canvas: Canvas): string[] {
   const columns = [
     { title: 'CHANNEL' },

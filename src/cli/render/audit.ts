@@ -7,8 +7,8 @@ import { type Style, tame } from '../text/paint.ts'
 const STYLES: Readonly<Record<AuditFinding['severity'], Style>> = { critical: 'red', warning: 'yellow', info: 'cyan' }
 
 /**
- * Each finding with why it matters and what to do, the worst first, and how many there are. What is the same on several
- * nodes is explained once. Findings of severity info need no action: they are explained only with `all`.
+ * Renders the findings with their impact and remedy, most severe first, followed by a count. A finding shared by
+ * several nodes is explained once. Findings of severity info need no action and are explained only with `all`.
  */
 export function renderAudit(findings: readonly AuditFinding[], canvas: Canvas, all = false): string {
   const lines = findingLines(findings, canvas, all)
@@ -33,7 +33,7 @@ function groupLines(those: readonly AuditFinding[], { paint, columns }: Canvas, 
     return wrap(`${paint(STYLES[severity], severity)} ${where}${code}: ${tame(finding.sentence)}`, columns, '  ')
   })
   if (severity === 'info' && !all) return titles
-  // A remedy may name its node.
+  // Remedies can differ within a group because they may name the node.
   const remedies = new Set(those.map(({ remedy }) => remedy))
   return [
     ...titles,

@@ -30,13 +30,13 @@ const guestList = (views: ClusterViews) => (canvas: Canvas) => {
   return renderGuests([{ ...guestsSchema.parse(guestsOf(model)), brief: guestsBriefOf(model) }], canvas)
 }
 
-/** Only pve3 answers, and it has no quorum. */
+/** Only pve3 responds, and it has no quorum. */
 function alone(): ClusterViews {
   const { pve3 } = cutOffViews().views
   return { ...cutOffViews(), views: { pve3: pve3 as NodeView } }
 }
 
-/** Every view with other guests. */
+/** Returns the views with `change` applied to every guest. */
 function withGuests(change: (row: GuestRow) => GuestRow): ClusterViews {
   const views = healthyViews()
   const changed = Object.entries(views.views).map(([name, view]): [string, NodeView] => {
@@ -52,7 +52,7 @@ const troubled = () =>
     return row.vmid === 102 ? { ...row, lock: 'snapshot-delete' } : row
   })
 
-describe('a cluster on one screen', () => {
+describe('rendering of a cluster', () => {
   it.each([
     ['cluster-healthy', screen(healthyViews())],
     ['cluster-node-down', screen(nodeDownViews())],
@@ -61,11 +61,11 @@ describe('a cluster on one screen', () => {
     ['cluster-first-seconds', screen({ cluster: 'home', views: {}, unreached: {} })],
     ['guests', guestList(troubled())],
     ['guests-no-quorum', guestList(alone())],
-  ])('%s', async (name, text) => {
+  ])('the screen %s matches its golden file', async (name, text) => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden(name))
   })
 
-  it('says in words how far quorum is', () => {
+  it('the cluster screen states the quorum margin in words', () => {
     const quorum = {
       ...{ quorate: true, votesPresent: 2, votesNeeded: 2, votesExpected: 3, survivesFailures: 0 },
       ...{ qdevice: 'none' as const, qdeviceVotes: 0 },
@@ -73,7 +73,7 @@ describe('a cluster on one screen', () => {
     expect(quorumWords(quorum, paint)).toBe('2 of 3 votes, 2 needed; CANNOT survive another failure')
   })
 
-  it('takes nothing from a node as a command to the terminal', () => {
+  it('escape sequences from a node are neutralized', () => {
     const views = withGuests((row) => ({ ...row, name: 'x\u001b[2J\u202ey\nz', lock: '\u0007', tags: ['\u001b]0;a'] }))
     const odd = { ...views, ownName: '\u001b[31mlab' }
     const texts = [screen(odd), guestList(odd)].map((draw) => draw({ paint, columns: 0 }))

@@ -6,7 +6,7 @@ import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, tame } from '../text/paint.ts'
 import { type Cell, table } from '../text/table.ts'
 
-/** One cluster on one screen, trouble first. */
+/** Renders an overview of one cluster, with its problems first. */
 export function renderCluster(cluster: Cluster, canvas: Canvas): string {
   const { paint } = canvas
   const sections: (readonly string[])[] = [
@@ -50,12 +50,12 @@ function facts({ quorum, ha, ceph, guests, troubles: listed }: Cluster, { paint,
   return lines.map(([title, words]) => wrap(`  ${title.padEnd(width)}  ${words}`, columns, indent))
 }
 
-/** More of them are a node that is away. */
+/** If more sections than this are unreadable, the node is probably down, so they are counted instead of listed. */
 const MAX_SECTIONS = 4
 
 /**
- * A node that is away fails in all its parts for one reason: that is one line. What a node does not have, such as Ceph that
- * is not installed, cannot be read and is not missed.
+ * Lists the data that could not be read, one line per node and error. Features that a node lacks, such as Ceph, are
+ * left out.
  */
 function notRead(all: readonly Unread[], { paint, columns }: Canvas): string[] {
   const missed = all.filter(({ code }) => code !== 'not-supported')
@@ -90,7 +90,7 @@ const COLUMNS = [
   { title: 'REMARKS', prose: true },
 ] as const
 
-/** One line a node, those that are away on top: what the others see of it, and what it reports about itself. */
+/** Renders one row per node, offline nodes first. Each row shows the peers' view and the node's own. */
 function nodeTable({ nodes }: Cluster, canvas: Canvas): string[] {
   const rank = ({ online }: ClusterNode) => (online === false ? 0 : online === null ? 1 : 2)
   const ordered = nodes.toSorted((a, b) => rank(a) - rank(b))
@@ -119,7 +119,7 @@ function stateOf({ online, inMaintenance }: ClusterNode): Cell {
   return inMaintenance ? { text: 'maintenance', style: 'yellow' } : { text: 'online', style: 'green' }
 }
 
-/** Nothing where all do, else who does and who does not. */
+/** Lists which peers see the node and which do not. The cell is empty if all of them do. */
 function seenBy({ seenBy: seers, notSeenBy }: ClusterNode): Cell {
   if (seers.length + notSeenBy.length === 0) return 'unknown'
   if (notSeenBy.length === 0) return ''
@@ -164,7 +164,7 @@ function remarks(node: ClusterNode): string[] {
   ].filter((text) => text !== '')
 }
 
-/** A shared storage is the same everywhere: one line, with the nodes on which it is not there. */
+/** Renders the storages. A shared storage gets a single row that names the nodes on which it is inactive. */
 function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
   if (storages.length === 0) return []
   const columns = [
@@ -181,7 +181,7 @@ function storageTable({ storages }: Cluster, canvas: Canvas): string[] {
   return table(columns, ordered.map(storageRow), canvas)
 }
 
-/** How full it is, rounded so that those that are alike keep their order. */
+/** Returns the usage in tenths. The rounding keeps similarly full storages in their original order. */
 function ratioOf(those: readonly ClusterStorage[]): number {
   return Math.max(
     ...those.map(({ usedBytes, totalBytes }) => (totalBytes === 0 ? 0 : Math.round((10 * usedBytes) / totalBytes))),

@@ -4,12 +4,12 @@ import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { SEVERITY_STYLE, tame } from '../text/paint.ts'
 
-/** With less than this a sentence beside all the rest would have no room. */
+/** A narrower terminal has too little room for the message next to the other columns. */
 const MIN_WIDE = 110
 
 /**
- * `2025-03-01 12:00:00  critical  host-down  pve2 is dead by all its probes.`, and where that does not fit
- * `03-01 12:00  critical: pve2 is dead by all its probes. (host-down)`.
+ * Formats an event as `2025-03-01 12:00:00 critical host-down MESSAGE`, or on a narrow terminal as `03-01 12:00
+ * critical: MESSAGE (host-down)`.
  */
 export function eventLine(event: Event, { paint, columns }: Canvas, form: 'dated' | 'clock' = 'dated'): string {
   const { at, severity, code, sentence } = event

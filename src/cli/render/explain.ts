@@ -10,7 +10,7 @@ import { operationLines } from './power.ts'
 
 const RESULT_STYLE = { life: 'green', silence: 'red', 'probe-broken': 'yellow' } as const
 
-/** One host: its verdict and what happens next, then why: evidence, guards, power. */
+/** Renders a host's verdict and next step, followed by the guards, evidence and power state behind them. */
 export function renderExplanation(report: HostReport, canvas: Canvas, allGuards = false): string {
   const { paint, columns } = canvas
   const inside = { paint, columns: columns === 0 ? 0 : columns - 2 }

@@ -42,7 +42,10 @@ function insideText({ inside, trouble, sentence }: GuestWatchdogAnswer): string 
   return `kernel ${inside.kernel}, module i6300esb ${inside.module}, ${blacklisted}`
 }
 
-/** What is left to do, ending with a line break. Empty if nothing is, unless the lines for a system were asked for. */
+/**
+ * Renders the remaining setup steps, ending with a newline. The result is empty if there are none, unless `--os` was
+ * given.
+ */
 export function renderSetup({ verdict, system, guest, inside }: GuestWatchdogAnswer, asked?: GuestSystem): string {
   const enable = `proxmox-watchdog guests watchdog enable ${tame(guest)}`
   if (asked === undefined && verdict === 'none') return `\nTo add one: ${enable}\n`

@@ -19,7 +19,7 @@ const COLUMNS = [
   { title: 'REMARKS', prose: true },
 ] as const
 
-/** Those that should run and do not stand on top, templates below. */
+/** Renders the guests. Those that are down but should be running come first, and templates come last. */
 export function guestsTable(guests: readonly Guest[], canvas: Canvas): string[] {
   const rank = (guest: Guest) => {
     if (guest.template) return 4
@@ -66,7 +66,7 @@ function remarks(guest: Guest): string[] {
   ].filter((text) => text !== '')
 }
 
-/** The guests of each cluster, counted as `cluster` counts them, and what is known only from before. */
+/** Renders each cluster's guests with the same counts as the `cluster` command, and warns if the data is stale. */
 export function renderGuests(
   clusters: readonly (Guests & { readonly brief?: GuestsBrief | undefined })[],
   canvas: Canvas,

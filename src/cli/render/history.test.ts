@@ -72,18 +72,18 @@ const week = () =>
     missing: ['pve3: https://10.99.0.3:8006 did not answer within 10 s.'],
   })
 
-describe('the past as a chart', () => {
+describe('history charts', () => {
   it.each([
     ['history-cpu', () => draw(history())],
     ['history-cpu-at', () => draw(history(), { atMs: NOON.wallMs - 25 * 60_000 })],
     ['history-cpu-plain-narrow', () => draw(history(), { plain: true, columns: 40, atMs: NOON.wallMs - 25 * 60_000 })],
     ['history-net', () => draw(network(), { columns: 100 })],
     ['history-load-week', () => draw(week())],
-  ])('%s', async (name, text) => {
+  ])('the chart %s matches its golden file', async (name, text) => {
     await expect(`${text()}\n`).toMatchFileSnapshot(golden(name))
   })
 
-  it.each([20, 40, 80, 200])('fits into %i columns', (columns) => {
+  it.each([20, 40, 80, 200])('a chart fits into %i columns', (columns) => {
     for (const each of [history(), network(), week()]) {
       const rows = draw(each, { columns, atMs: NOON.wallMs - 60_000 }).split('\n')
       for (const row of rows.filter((text) => /[┤└▲]/.test(text))) {
@@ -92,7 +92,7 @@ describe('the past as a chart', () => {
     }
   })
 
-  it('says that nothing was recorded, and draws nothing', () => {
+  it('a history without data says so and draws no chart', () => {
     const text = draw(
       history({ lines: [line('cpu', 'ratio', () => null)], missing: ['pve1 recorded nothing in that time.'] }),
     )
@@ -101,13 +101,13 @@ describe('the past as a chart', () => {
     expect(text).not.toContain('┤')
   })
 
-  it('uses plain characters alone where others may not arrive', () => {
+  it('a plain chart contains only ASCII', () => {
     const text = draw(network(), { plain: true, atMs: NOON.wallMs - 60_000 })
     // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is that of ASCII
     expect(text).toMatch(/^[\x00-\x7f]*$/)
   })
 
-  it('takes nothing from a name as a command to the terminal', () => {
+  it('escape sequences in the name of a target are neutralized', () => {
     expect(draw(history({ title: 'guest 1 (\u001b[2J)', missing: ['\u001b[31m'] }))).not.toContain('\u001b')
   })
 })

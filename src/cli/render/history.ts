@@ -7,9 +7,9 @@ import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
 
 export type HistoryCanvas = Canvas & {
-  /** Without block characters. */
+  /** Draws the chart in ASCII instead of block characters. */
   readonly plain: boolean
-  /** The point that was asked about. */
+  /** The time given with `--at`. */
   readonly atMs?: number
 }
 
@@ -21,10 +21,10 @@ const TITLES: Readonly<Record<History['metric'], string>> = {
   load: 'Load',
 }
 
-/** Of how long one chart may be where nobody looks. */
+/** The chart width to use if the output is not a terminal. */
 const WIDTH = 80
 
-/** What was asked, a chart for each line, the numbers, and what the data do not cover. */
+/** Renders a heading, a chart with statistics for each series, and notes on missing data. */
 export function renderHistory(history: History, canvas: HistoryCanvas): string {
   const { paint } = canvas
   const columns = canvas.columns === 0 ? WIDTH : canvas.columns
@@ -50,7 +50,7 @@ function spanWords({ from, to }: History): string {
   return `${begin} to ${end.slice(0, 10) === begin.slice(0, 10) ? end.slice(11) : end}`
 }
 
-/** Seconds are noise here. */
+/** Formats a local time without seconds. */
 export function shortTime(iso: string): string {
   return localTime(iso).slice(0, -3)
 }
@@ -93,13 +93,15 @@ function remarks({ reaches, firstDataS, missing, lines }: History): string[] {
 const BLOCKS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 const PLAIN = [' ', '.', ':', '#']
 const HEIGHT = 8
-/** Several lines share the screen. */
+/** Charts are lower if several series share the screen. */
 const LOW_HEIGHT = 5
 const MIN_WIDTH = 12
 const MAX_WIDTH = 160
 const DAY_MS = 86_400_000
 
-/** The chart of one line: the scale at its left, the times below, and a mark under the point that was asked about. */
+/**
+ * Draws the chart of one series, with the scale on the left, the time axis below and a marker at the requested time.
+ */
 function drawLine(history: History, line: HistoryLine, canvas: HistoryCanvas): string[] {
   const { paint, plain, columns, atMs } = canvas
   if (line.max === undefined || history.resolutionS === null) return []
@@ -137,7 +139,7 @@ function scale(unit: HistoryLine['unit'], value: number): string {
   return unit === 'load' ? String(value) : `${bytes(value)}/s`
 }
 
-/** The first, the middle and the last, as many of them as there is room for. */
+/** Labels the start and end of the time axis, and the middle if there is room. */
 function timeAxis(fromMs: number, toMs: number, width: number): string {
   const shown = (ms: number) => {
     const iso = new Date(ms).toISOString()

@@ -5,7 +5,9 @@ import { type Style, tame } from '../text/paint.ts'
 
 const INDENT = ' '.repeat('cannot tell  '.length)
 
-/** What needs attention first, then the counts. Lines are not wrapped, so that references and places can be copied. */
+/**
+ * Renders the images that need attention, followed by the counts. Lines are not wrapped, so that they can be copied.
+ */
 export function renderImages({ images, skipped, unread }: ImageReport, isAll: boolean, { paint }: Canvas): string {
   const entry = (label: string, style: Style, what: string, details: readonly (string | undefined)[]) => [
     `${paint(style, label.padEnd(INDENT.length))}${tame(what)}`,

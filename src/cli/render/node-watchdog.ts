@@ -5,7 +5,7 @@ import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
 import { findingLines } from './audit.ts'
 
-/** The watchdog of one node in words: who holds it, who feeds it, what is wanted of it, and the risk. */
+/** Renders a node's watchdog: which process holds and feeds it, any pending request, and the risks. */
 export function renderNodeWatchdog(status: NodeWatchdogStatusAnswer, canvas: Canvas): string {
   const { paint, columns } = canvas
   const title = `${tame(status.node)} in cluster ${tame(status.cluster)}`

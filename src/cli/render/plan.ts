@@ -4,10 +4,10 @@ import type { HostPlan, Plan } from '../../core/plan/plan.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { tame, VERDICT_STYLE } from '../text/paint.ts'
 
-/** It is up, and nothing lies ahead of it. */
+/** Reports whether a host is up and has no action pending. */
 const isHealthy = ({ verdict, next }: HostPlan) => verdict === 'up' && next.sentence.startsWith('Nothing:')
 
-/** What would be done and why, host by host, then the next step as a whole. */
+/** Renders the planned actions and their reasons for each host, followed by the watchdog's next step. */
 export function renderPlan(plan: Plan, canvas: Canvas): string {
   const { paint } = canvas
   const time = localTime(new Date(plan.at.wallMs).toISOString())
@@ -36,7 +36,7 @@ function indented(label: string, text: string, canvas: Canvas): string {
   return labelled(`  ${label}`, `  ${label.padEnd(7)}`, text, canvas)
 }
 
-/** `plain` is the label as wide as it is shown, `painted` the same with its colour and without its space. */
+/** Renders a labelled line. `plain` is the padded label, and `painted` is the coloured label without padding. */
 function labelled(painted: string, plain: string, text: string, { columns }: Canvas): string {
   const space = ' '.repeat(plain.length - plain.trimEnd().length)
   return wrap(painted + space + tame(text), columns, ' '.repeat(plain.length))

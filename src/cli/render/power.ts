@@ -36,7 +36,7 @@ export function stateStyle(state: Outlet['state']): Style {
   return state === 'on' ? 'green' : state === 'off' ? 'red' : 'yellow'
 }
 
-/** For each device: whether it answers, whether it is the one that was pinned, and the faults of its outlets. */
+/** Renders each device's reachability, whether it matches its pinned identity, and the faults of its outlets. */
 export function deviceLines(devices: readonly Device[], { paint, columns }: Canvas): string[] {
   const width = Math.max(0, ...devices.map(({ name }) => name.length))
   return devices.flatMap((device) => {
@@ -63,7 +63,7 @@ const STAGES = {
 } as const
 const STAGE_NAMES = { checking: 'checking', 'all-off': 'turning off', holding: 'off', 'all-on': 'turning on' } as const
 
-/** A power operation with its stages, what it waits for, and each of its outlets. */
+/** Renders a power operation with its stages, what it is waiting for, and the state of each outlet. */
 export function operationLines(operation: Operation, { paint, columns }: Canvas): string[] {
   const lines = [paint('bold', tame(operationTitle(operation))), `  ${stages(operation, paint)}`]
   if (operation.aborted !== undefined) lines.push(paint('yellow', `  ended early: ${operation.aborted.sentence}`))

@@ -5,7 +5,10 @@ import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
 
-/** One cluster: each endpoint with what it reported, each feature with what it lacks, and what to run. */
+/**
+ * Renders the check of one cluster: its endpoints, the missing privileges of each feature, and the command that fixes
+ * them.
+ */
 export function renderProxmoxCheck(check: ClusterCheck, canvas: Canvas): string {
   const { paint, columns } = canvas
   const word = check.ok ? paint('green', 'ok') : paint('red', 'something is missing')

@@ -45,7 +45,7 @@ function daemonWith(state: State): FakeDaemon {
   return daemon
 }
 
-/** The address of pve3 is a name that nobody knows. */
+/** The address of pve3 is a name that does not resolve. */
 function mistyped(): State {
   const state = calm()
   const seen = hostNow('pve3', 'unknown')
@@ -140,12 +140,12 @@ const statusOn = (state: State, alerts?: Partial<AlertingStatus>) => (canvas: Ca
 const bare = { paint, columns: 0 }
 const statusText = (state: State, alerts?: Partial<AlertingStatus>) => statusOn(state, alerts)(bare)
 
-describe('what a person reads', () => {
+describe('rendering of status and explain', () => {
   it.each([
     ['status-calm', statusOn(calm())],
     ['status-cycling', statusOn(cycling())],
     ['status-trouble', statusOn(trouble(), busy())],
-  ])('%s', async (name, text) => {
+  ])('the status screen %s matches its golden file', async (name, text) => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden(name))
   })
 
@@ -154,12 +154,12 @@ describe('what a person reads', () => {
     ['explain-locked-out', trouble, 'pve3'],
     ['explain-watched-only', calm, 'nas'],
     ['explain-healthy', calm, 'pve1'],
-  ])('%s', async (name, situation, host) => {
+  ])('the explain screen %s matches its golden file', async (name, situation, host) => {
     const report = hostReportOf(daemonWith(situation()), host)
     await expect(atEveryWidth((canvas) => renderExplanation(report!, canvas))).toMatchFileSnapshot(golden(name))
   })
 
-  it('an outlet by which a host was recovered has proved itself', () => {
+  it('an outlet counts as verified once it has recovered its host', () => {
     const state = calm()
     const record = { host: 'pve1', cycleTimes: [], provenOutlets: ['strip/0'] }
     const explained = (hosts: typeof state.hosts) =>
@@ -179,7 +179,7 @@ describe('what a person reads', () => {
     expect(renderStatus(old, bare)).toMatch(/^pve2 is down\.\n/)
   })
 
-  it('outlets', async () => {
+  it('the outlets screen matches its golden file', async () => {
     const state = trouble()
     const text = (canvas: Canvas) =>
       [
@@ -190,7 +190,7 @@ describe('what a person reads', () => {
     await expect(atEveryWidth(text)).toMatchFileSnapshot(golden('outlets'))
   })
 
-  it('says in its status that nobody is notified, and nothing of alerts where there is no alert path', () => {
+  it('status warns if nobody is notified, and omits alerts if alerting is unavailable', () => {
     expect(statusText(calm(), {})).toContain('Alerts: none; nobody is notified, since no channel is configured.')
     const daemon = daemonWith(calm())
     daemon.alerting = undefined
@@ -198,12 +198,12 @@ describe('what a person reads', () => {
     expect(text).not.toContain('Alerts')
   })
 
-  it('names the address that cannot be looked up, once, at its host', () => {
+  it('status reports an unresolvable address once, next to its host', () => {
     const line = ' address: the name pve33.lan cannot be looked up (ENOTFOUND)'
     expect(statusText(mistyped()).split(line)).toHaveLength(2)
   })
 
-  it('says DRY RUN where that is so, also where it was forced', () => {
+  it('status shows DRY RUN for a configured or forced dry run', () => {
     expect(statusText(trouble())).toMatch(
       /\nDRY RUN: .* Set mode: act in \/etc\/proxmox-watchdog\/watchdog.yaml to act\./,
     )
@@ -212,7 +212,7 @@ describe('what a person reads', () => {
     expect(statusText(calm())).not.toContain('DRY RUN')
   })
 
-  it('takes nothing from a device as a command to the terminal', () => {
+  it('escape sequences from a device are neutralized', () => {
     const readings = {
       ...stripNow().readings,
       '3': { state: 'on' as const, alias: 'x\u001b[2Jy\nz', at: ago(SECOND) },

@@ -197,12 +197,12 @@ it.each([
       )
     },
   ],
-])('%s fits a phone', async (name, draw) => {
+])('the screen %s matches its golden file at every width', async (name, draw) => {
   const file = new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
   await expect(atEveryWidth(draw)).toMatchFileSnapshot(file)
 })
 
-it('an event keeps its time, and its sentence has room', () => {
+it('an event on a narrow screen keeps its time and leaves room for its message', () => {
   const paint = (_: unknown, text: string) => text
   const drawn = (columns: number) => EVENTS.map((event) => eventLine(event, { paint, columns }))
   expect(drawn(0)[0]).toBe(

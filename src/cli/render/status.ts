@@ -22,10 +22,13 @@ import { deviceLines, operationLines } from './power.ts'
 
 export type { Canvas } from '../text/canvas.ts'
 
-/** The rest is below: in the tables, or in `cluster` and `ups status`. */
+/** Further problems appear in the tables below, or in `cluster` and `ups status`. */
 const MAX_TROUBLES = 5
 
-/** Everything at a glance, trouble first: the site, the watchdog, hosts, what is being done; what is normal is left out. */
+/**
+ * Renders the overview of the site, the watchdog, the hosts and the running operations. Problems come first, and
+ * healthy details are omitted.
+ */
 export function renderStatus(status: Status, canvas: Canvas): string {
   const { paint } = canvas
   const sections = [
@@ -46,7 +49,7 @@ export function renderStatus(status: Status, canvas: Canvas): string {
     .join('\n\n')
 }
 
-/** How the site is: what is wrong with it, the worst first, or that nothing is. */
+/** Lists the site's problems, most severe first, or states that there are none. */
 function site(status: Status, { paint, columns }: Canvas): string[] {
   const { hosts, round, troubles = hostsNotUp(hosts) } = status
   const critical = troubles.filter(({ severity }) => severity === 'critical').map(({ sentence }) => sentence)
@@ -61,7 +64,7 @@ function site(status: Status, { paint, columns }: Canvas): string[] {
   return all.length > MAX_TROUBLES ? [...shown, `and ${all.length - MAX_TROUBLES} more`] : shown
 }
 
-/** An older watchdog sends no `troubles`, which does not mean that there are none. */
+/** Derives the problems from the host verdicts, because an older watchdog does not send `troubles`. */
 function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
   return hosts
     .filter(({ verdict }) => verdict !== 'up')
@@ -72,7 +75,7 @@ function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
     )
 }
 
-/** How the watchdog is, and whether anybody hears of it. */
+/** Renders the health of the watchdog itself and of alert delivery. */
 function watchdog(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
   const turn = round.started === undefined ? 'no round yet' : `last round ${span(round.started.agoMs)} ago`
@@ -141,7 +144,7 @@ function power(host: Host): Cell {
   return { text: watts(total), style: metered.some(({ overLimit }) => overLimit) ? 'red' : undefined }
 }
 
-/** Only what is worth attention: a healthy host has its one line. */
+/** Returns the remarks on a host that needs attention. A healthy host has none. */
 function remarks(host: Host, { paint, columns }: Canvas): string[] {
   const lines = [
     ...hostRemarks(host),
@@ -155,7 +158,7 @@ function remarks(host: Host, { paint, columns }: Canvas): string[] {
   })
 }
 
-/** Those that do not answer. */
+/** Lists the reference targets that are not responding. */
 function references(status: Status, paint: Paint): string[] {
   const odd = status.references.filter(({ answers }) => answers !== true)
   const width = largest(odd.map(({ name }) => name.length))
@@ -170,7 +173,7 @@ function isOdd({ reachable, identityOk, faults }: Status['devices'][number]): bo
   return reachable !== true || identityOk === false || faults !== undefined
 }
 
-/** Outlets that feed no host are in `outlets list`; here are those with something to say. */
+/** Lists the outlets without a host that need attention. `outlets list` shows all of them. */
 function otherOutlets(status: Status, paint: Paint): string[] {
   const odd = status.otherOutlets.flatMap((outlet) => {
     const says = outletRemarks({ ...outlet, protected: false })
@@ -184,10 +187,10 @@ function otherOutlets(status: Status, paint: Paint): string[] {
   })
 }
 
-/** Its title, and the line in which the next command is typed. */
+/** These lines are reserved for the section title and the shell prompt. */
 const AROUND_EVENTS = 2
 
-/** On a terminal the newest first, and only as many as leave what stands above them in sight. */
+/** Renders the latest events. A terminal shows the newest first, and only as many as fit without scrolling. */
 function lastEvents({ events }: Status, { paint, columns, rows = 0 }: Canvas, taken: number): string[] {
   const canvas = { paint, columns: columns === 0 ? 0 : columns - 2 }
   const lines = events.map((event) => eventLine(event, canvas, 'clock'))
@@ -210,7 +213,7 @@ function titled(title: string, lines: readonly string[], { paint, columns }: Can
 
 const LOUDEST_FIRST = ['emergency', 'critical', 'warning', 'info']
 
-/** The alert path in one line, for the status: what fires, and what keeps anybody from hearing of it. */
+/** Summarizes the firing alerts and any delivery problems in one line. */
 export function alertsBrief(brief: AlertingBrief, paint: Paint): string {
   const trouble = deliveryTroubles(brief)
   const grave = trouble.length > 0 || firingOf(brief) > 0

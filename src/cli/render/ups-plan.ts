@@ -6,7 +6,7 @@ import { tame } from '../text/paint.ts'
 import { table, wrap } from '../text/table.ts'
 import type { Canvas } from './status.ts'
 
-/** What would be done when, what it is reckoned from, and what is in the way. */
+/** Renders the power failure plan with its risks, timeline and assumptions. */
 export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], canvas: Canvas): string {
   const { paint, columns } = canvas
   const grave = risks.filter((risk) => risk.grave)

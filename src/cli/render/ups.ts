@@ -9,7 +9,7 @@ import { table } from '../text/table.ts'
 
 const SHOWN_STORY = 8
 
-/** Each UPS on a line, and the power failure that is not over with every host. */
+/** Renders one line per UPS. During a power failure it also shows the progress of every host. */
 export function renderUps({ configured, units, outage }: UpsAnswer, canvas: Canvas): string {
   if (!configured) return NO_UPS
   const lines = unitLines(units, canvas)
@@ -54,7 +54,7 @@ function outageLines(outage: UpsOutage, canvas: Canvas): string[] {
   return [paint('bold', wrap(head, columns, '  ')), ...stages, '', ...table(titles, rows, canvas), '', ...story]
 }
 
-/** The reports of power failures that are over, the newest first. */
+/** Renders the reports of past power failures, newest first. */
 export function renderUpsHistory({ ended }: UpsAnswer, { paint, columns }: Canvas): string {
   if (ended.length === 0) return 'No power failure is on record.'
   return ended

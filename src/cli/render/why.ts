@@ -9,10 +9,10 @@ import type { Canvas } from '../text/canvas.ts'
 import { type Style, tame } from '../text/paint.ts'
 import { table } from '../text/table.ts'
 
-/** As many of the reboots before are named. */
+/** At most this many earlier reboots are listed. */
 const MAX_EARLIER = 5
 
-/** Why a node rebooted: the cause and how sure it is, what shows it, what is missing, and what else it could be. */
+/** Renders the cause of a reboot with its confidence, the evidence, the alternative causes and the missing evidence. */
 export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: number, canvas: Canvas): string {
   const reboot = reboots.find((each) => each.boot === boot)
   const { paint } = canvas
@@ -25,7 +25,7 @@ export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: numbe
   return wrapLines(parts.join('\n\n'), canvas.columns)
 }
 
-/** The same of files, of which nobody knows when that was. */
+/** Renders a verdict that was derived from log files, for which the time of the reboot is unknown. */
 export function renderVerdict(node: string, verdict: RebootVerdictReport, canvas: Canvas): string {
   const parts = [`${canvas.paint('bold', tame(node))}, from the given files`, ...verdictSections(verdict, canvas)]
   return wrapLines(parts.join('\n\n'), canvas.columns)

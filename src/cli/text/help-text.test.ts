@@ -4,7 +4,7 @@ import { helpText } from './help-text.ts'
 const PROSE =
   'This line of a source ends at its edge, after a hundred letters and more, and its last word is not its end:\nit goes on here.'
 
-it('paragraphs flow, examples keep their lines', () => {
+it('help paragraphs are rewrapped, and examples keep their lines', () => {
   expect(helpText(`${PROSE}\n\nExamples:\n  one\n  two`, 60).split('\n')).toEqual([
     'This line of a source ends at its edge, after a hundred',
     'letters and more, and its last word is not its end: it goes',
@@ -16,7 +16,7 @@ it('paragraphs flow, examples keep their lines', () => {
   ])
 })
 
-it('a command that is too long can be copied all the same', () => {
+it('a long example command is wrapped so that it can still be copied', () => {
   expect(helpText('  program outlets off pve3 --for 2h --reason "new disk"', 50)).toBe(
     '  program outlets off pve3 --for 2h --reason \\\n    "new disk"',
   )

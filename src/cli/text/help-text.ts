@@ -1,9 +1,9 @@
 import { widthOf, wrap } from '../../core/layout.ts'
 
-/** Sources are broken at 120 columns: a line this long goes on in the next one. */
+/** Help texts are wrapped at 120 columns in the source, so a line this long is assumed to continue on the next. */
 const MIN_FULL_LINE = 90
 
-/** Help as it stands in the source, for a terminal: paragraphs flow, examples keep their lines. */
+/** Reflows a help text for the terminal. Paragraphs are rewrapped, and examples keep their own lines. */
 export function helpText(text: string, columns: number): string {
   const lines: string[] = []
   let goesOn = false
@@ -18,12 +18,12 @@ export function helpText(text: string, columns: number): string {
     .join('\n')
 }
 
-/** One with a remark behind it is no line to copy. */
+/** Matches an example command. An example followed by a remark does not match, as it is not meant to be copied. */
 const COMMAND = /^ {2}\S+(?: \S+)+$/
 const QUOTED = /"[^"]*"|'[^']*'/g
 const GLUE = '\u00a0'
 
-/** Goes on below as a shell takes it, so that it can be copied; what is quoted stays whole. */
+/** Wraps a command with shell line continuations so that it can be copied. Quoted strings are never split. */
 function command(line: string, columns: number): string {
   if (widthOf(line) <= columns) return line
   const whole = line.replaceAll(QUOTED, (quoted) => quoted.replaceAll(' ', GLUE))

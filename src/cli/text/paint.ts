@@ -8,7 +8,7 @@ export type Style = keyof typeof CODES
 
 export type Paint = (style: Style | undefined, text: string) => string
 
-/** Our own colours carry it, and nobody else can know it: so the terminal tells them from those in others' text. */
+/** Our own colour codes carry this random number, which distinguishes them from escape sequences in untrusted text. */
 const SEAL = randomInt(1_000_000_000, 10_000_000_000)
 const SEALED = new RegExp(`\\u001b\\[${SEAL};(\\d+)m`)
 
@@ -19,9 +19,9 @@ export function painter(colour: boolean): Paint {
     colour && style !== undefined && text !== '' ? `${sealed(CODES[style])}${text}${sealed(0)}` : text
 }
 
-/** What may go to a terminal: our own colours, and everything else as text. */
+/** Makes text safe for a terminal. Our own colour codes are kept, and all other control characters are made visible. */
 export function forTerminal(text: string): string {
-  // Every second part is the code of a colour.
+  // The parts at odd indexes are colour codes.
   const parts = text.split(SEALED)
   return parts.map((part, index) => (index % 2 === 1 ? `\u001b[${part}m` : visible(part))).join('')
 }

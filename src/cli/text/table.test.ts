@@ -14,12 +14,12 @@ const ROWS = [
 ]
 const at = (columns: number) => table(COLUMNS, ROWS, { paint: painter(false), columns })
 
-it('a table with room stands as it is', () => {
+it('a table that fits is rendered unchanged', () => {
   expect(at(0)).toEqual(at(80))
   expect(at(80)[2]).toBe('pve2  9.2.11   96 %  reboot required; 12 updates wait for it')
 })
 
-it('sentences are broken where they stand, then go below their row', () => {
+it('free text in a table is first wrapped in place, then moved below its row', () => {
   expect(at(50).slice(2)).toEqual([
     'pve2  9.2.11   96 %  reboot required; 12 updates',
     '                     wait for it',
@@ -27,7 +27,7 @@ it('sentences are broken where they stand, then go below their row', () => {
   expect(at(40).slice(2)).toEqual(['pve2  9.2.11   96 %', '    reboot required; 12 updates wait for', '    it'])
 })
 
-it('what can be spared is left out, but never trouble', () => {
+it('a narrow table drops optional columns but still shows their problems', () => {
   expect(at(10)).toEqual([
     'NODE  ROOT',
     'pve1  12 %',

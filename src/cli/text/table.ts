@@ -9,22 +9,25 @@ export type Cell = string | { readonly text: string; readonly style?: Style | un
 export type Column = {
   readonly title: string
   readonly right?: boolean
-  /** Sentences: they are broken where they stand, or stand below their row. */
+  /** Marks a column of free text, which is wrapped in place or moved below its row. */
   readonly prose?: boolean
-  /** Left out where there is no room, the highest first. What is coloured as trouble is then shown below its row. */
+  /**
+   * Allows the column to be dropped if the table is too wide, highest value first. Its red or yellow cells then appear
+   * below their row.
+   */
   readonly spare?: number
 }
 
 const GAP = '  '
 const BELOW = '    '
-/** Prose that has less room than this reads better below its row. */
+/** Free text is moved below its row if it would get fewer columns than this. */
 const MIN_PROSE = 28
 
 type Shown = { readonly index: number; readonly width: number }
 
 /**
- * Lines of a table with aligned columns that fits the canvas; a column without any content is left out. Bare colours
- * instead of a canvas: there is no edge.
+ * Renders a table with aligned columns that fits the canvas, omitting empty columns. If `canvas` is only a `Paint`, the
+ * width is unlimited.
  */
 export function table(
   columns: readonly Column[],
@@ -34,7 +37,7 @@ export function table(
   return tableRows(columns, rows, canvas).flat()
 }
 
-/** The same with the lines of each row apart: first the titles. */
+/** Renders a table like `table`, but groups the lines by row. The first group is the header. */
 export function tableRows(
   columns: readonly Column[],
   rows: readonly (readonly Cell[])[],
@@ -59,7 +62,10 @@ export function tableRows(
 const totalOf = (shown: readonly Shown[]) =>
   shown.reduce((sum, { width }) => sum + width, GAP.length * Math.max(0, shown.length - 1))
 
-/** Prose gives way first, since all of it stays; then what can be spared. */
+/**
+ * Chooses the columns to show. Free text is narrowed or moved first, since that loses nothing. Then optional columns
+ * are dropped.
+ */
 function layOut(columns: readonly Column[], used: readonly Shown[], room: number) {
   if (room === 0 || totalOf(used) <= room) return { shown: used, below: [] }
   const last = used.at(-1)
@@ -81,7 +87,7 @@ function layOut(columns: readonly Column[], used: readonly Shown[], room: number
   return { shown, below: used.filter(({ index }) => !shown.some((each) => each.index === index)) }
 }
 
-/** One line, or as many as the prose in the last cell needs. */
+/** Renders one row, which takes several lines if the text in its last cell is wrapped. */
 function rowLines(
   columns: readonly Column[],
   shown: readonly Shown[],
@@ -118,7 +124,7 @@ function lineOf(
     .trimEnd()
 }
 
-/** What had no place in the row: prose, and of the rest only trouble. */
+/** Renders the cells that did not fit into the row: all free text, and other cells only if they are red or yellow. */
 function linesBelow(
   columns: readonly Column[],
   below: readonly Shown[],

@@ -8,12 +8,12 @@ import type { Exit } from '../exit-codes.ts'
 
 export type TestOptions = { readonly deep?: boolean; readonly stop?: boolean; readonly yes?: boolean }
 
-/** The driver may take its time to say that it has taken the command. */
+/** The UPS driver can be slow to confirm a command. */
 const TIMEOUT_MS = 40_000
 const DEEP =
   'A deep test drains the battery until it is low. Some UPSes report that like a power failure, which starts the shutdown plan. Reduce the load first if you can.'
 
-/** `ups test`: lets a UPS test its battery, by the commands that it knows. */
+/** Implements `ups test`, which starts or stops a battery test with a command that the UPS supports. */
 export async function testBattery(cli: Cli, ups: string | undefined, options: TestOptions): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
@@ -39,7 +39,7 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
   return 'ok'
 }
 
-/** Not every UPS tells a quick test from another one. */
+/** Chooses the test command. Some UPSes have only a generic test instead of a quick one. */
 function commandOf(known: readonly string[], { deep, stop }: TestOptions): string | undefined {
   const wanted =
     stop === true
@@ -50,7 +50,7 @@ function commandOf(known: readonly string[], { deep, stop }: TestOptions): strin
   return wanted.find((name) => known.includes(name))
 }
 
-/** `ups set`: a variable of a UPS. */
+/** Implements `ups set`, which changes a variable of a UPS. */
 export async function setUpsVariable(
   cli: Cli,
   variable: string,
@@ -70,7 +70,7 @@ export async function setUpsVariable(
   return 'ok'
 }
 
-/** `ups fsd`: everybody who watches the UPS goes down now. */
+/** Implements `ups fsd`, which makes every client of the UPS shut down immediately. */
 export async function forceUpsShutdown(
   cli: Cli,
   ups: string | undefined,
@@ -90,7 +90,7 @@ export async function forceUpsShutdown(
   return 'ok'
 }
 
-/** The UPS that is meant: the one that there is, or the one that was named. */
+/** Returns the named UPS, or the only one if no name was given. */
 async function unitOf(client: Client, ups: string | undefined): Promise<Result<{ name: string }, CliFailure>> {
   const reply = await client.call('ups')
   if (!reply.ok) return reply

@@ -12,7 +12,10 @@ import { canvasOf } from '../text/canvas.ts'
 
 export type PlanOptions = SupposeOptions & { readonly json?: boolean }
 
-/** `ups plan`: what would be done when, by the code that decides, on the situation as it is now or in a file. */
+/**
+ * Implements `ups plan`, which runs the real decision code on the current or an exported situation and prints the
+ * timeline.
+ */
 export async function planPowerFailure(cli: Cli, given: string | undefined, supposed: PlanOptions): Promise<Exit> {
   const { file, options } = given === undefined ? withoutFile(supposed) : { file: given, options: supposed }
   const found = file === undefined ? await fromWatchdog(cli) : await situationInFile(file)
@@ -28,7 +31,7 @@ export async function planPowerFailure(cli: Cli, given: string | undefined, supp
   return plan.exit
 }
 
-/** `--ups rack now.json`: an option of several names takes the file behind them for another one. */
+/** Recovers the file argument from `--ups rack now.json`, where the variadic option has consumed it. */
 function withoutFile(options: PlanOptions): { readonly file?: string; readonly options: PlanOptions } {
   const names = options.ups ?? []
   const last = names.at(-1)
@@ -42,10 +45,12 @@ async function fromWatchdog(cli: Cli) {
   return found.ok ? situationNow(found.client) : found
 }
 
-/** Each node may be looked at from inside, and each API asked. */
+/** The timeout is long because the rehearsal may log in to every node and query every API. */
 const REHEARSAL_TIMEOUT_MS = 120_000
 
-/** `ups rehearse`: every part of the plan is asked for real whether it could be done; then what would happen when. */
+/**
+ * Implements `ups rehearse`, which checks every part of the plan against the real systems and then prints the timeline.
+ */
 export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Promise<Exit> {
   const { clientOf } = await import('../client.ts')
   const found = await clientOf(cli)
@@ -63,7 +68,7 @@ export async function rehearsePowerFailure(cli: Cli, options: PlanOptions): Prom
     const canvas = canvasOf(cli.terminal)
     const { renderRehearsal } = await import('../render/ups-rehearsal.ts')
     const { renderUpsPlan } = await import('../render/ups-plan.ts')
-    // What is in the way stands among the parts already.
+    // The risks are omitted because the checks already list them.
     cli.terminal.out(`${renderRehearsal(parts, canvas)}\n\n${renderUpsPlan(forecast, [], canvas)}`)
   }
   return parts.some(({ result }) => result === 'failed') ? 'no' : plan.exit
@@ -73,11 +78,11 @@ export type PlanForecast = {
   readonly ok: true
   readonly forecast: Forecast
   readonly risks: readonly PlanRisk[]
-  /** `no`: something grave is in the way of the plan, or a host loses its power while it runs. */
+  /** The exit status is `no` if the plan has a serious risk or a host would lose power while running. */
   readonly exit: 'ok' | 'no'
 }
 
-/** What the plan would do in this situation, reckoned here and not by the watchdog, which has better things to do. */
+/** Simulates the plan in this process, so that it puts no load on the watchdog. */
 async function forecastOf({ state, at }: Situation, options: SupposeOptions): Promise<PlanForecast | CliFailure> {
   const { ups } = state.policy
   if (ups === undefined) return { ok: false, exit: 'no', sentence: NO_UPS }
@@ -101,13 +106,13 @@ type SupposeOptions = {
   readonly runtime?: string
 }
 
-/** The situation that the running watchdog is in. */
+/** Fetches the current situation from the running watchdog. */
 async function situationNow(client: Client): Promise<Result<{ situation: Situation }, CliFailure>> {
   const reply = await client.call('export')
   return reply.ok ? situationIn(reply.value, 'What the watchdog exports') : reply
 }
 
-/** The situation in a file, as `state export` writes it. */
+/** Reads a situation from a file written by `state export`. */
 async function situationInFile(file: string): Promise<Result<{ situation: Situation }, CliFailure>> {
   const { readFileSync } = await import('node:fs')
   const { decodeText } = await import('../../config/saved-text.ts')
@@ -127,7 +132,7 @@ async function situationIn(value: unknown, what: string): Promise<Result<{ situa
   return { ok: false, exit: 'no', sentence }
 }
 
-/** The options as the forecast takes them, or what is wrong with one. */
+/** Validates the options and converts them to the assumptions of the forecast. */
 async function suppositionsOf(
   { ups, mainsBackAfter, runtime }: SupposeOptions,
   known: readonly string[],

@@ -1,7 +1,7 @@
 import type { Path } from '../path.ts'
 import { nearest } from '../problems/nearest.ts'
 
-/** Something that contradicts something else in the configuration. `first` is the place that it contradicts. */
+/** A conflict between two parts of the configuration. `first` is the path of the other part. */
 export type Finding = {
   readonly path: Path
   readonly first?: Path
@@ -11,7 +11,10 @@ export type Finding = {
   readonly instead?: readonly string[]
 }
 
-/** About a name that stands for nothing: the one that was meant, or what there is and where to add another. */
+/**
+ * Describes a reference to an unknown name. It suggests the closest match, or lists the known names and the section to
+ * add it to.
+ */
 export function unknownName(
   what: string,
   name: string,
@@ -19,7 +22,7 @@ export function unknownName(
   section: string,
 ): Pick<Finding, 'message' | 'suggestion'> {
   const suggestion = nearest(name, known)
-  // pve3 beside pve1 and pve2 is not a typo: it is missing.
+  // A name that differs only in its number (pve3 next to pve1 and pve2) is a missing entry, not a typo.
   const isNumbered = suggestion?.replaceAll(/\d+/g, '') === name.replaceAll(/\d+/g, '')
   if (suggestion !== undefined && !isNumbered) return { message: `there is no ${what} called ${name}`, suggestion }
   const others = [...new Set(known)].slice(0, 10).join(', ')

@@ -7,8 +7,8 @@ import type { Finding } from './finding.ts'
 const SECRET_OPTION = /(?:password|passwd|passphrase|secret|token|community|credentials?|_kg)$/i
 
 /**
- * Passwords written as plain text where a driver passes free options on (those of a fence agent, headers), which its own
- * schema cannot tell from other text. The value is not repeated.
+ * Finds plain-text passwords in free-form options, such as fence agent options and HTTP headers, which the driver's
+ * schema cannot check. The findings never include the value.
  */
 export function inlineSecrets(data: unknown): Finding[] {
   if (!isRecord(data)) return []

@@ -3,9 +3,9 @@ import type { Registries } from '../registry.ts'
 import { type Finding, unknownName } from './finding.ts'
 import type { Sketch, SketchDevice, SketchHost, SketchRef } from './sketch.ts'
 
-/** What is wrong with which outlet feeds which host. An error here cuts the power of the wrong machine. */
+/** Checks the mapping of hosts to outlets. A mistake in it would cut the power of the wrong machine. */
 export function mappingFindings(sketch: Sketch, registries: Registries): Finding[] {
-  // Of several with one name the first counts; that there are several is reported elsewhere.
+  // If several devices share a name, the first one wins. Another check reports the duplicate.
   const devices = new Map(sketch.devices.toReversed().map((device) => [device.name, device]))
   return [
     ...sketch.hosts.flatMap((host) =>

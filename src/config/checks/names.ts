@@ -1,7 +1,7 @@
 import { type Finding, unknownName } from './finding.ts'
 import type { Named, Sketch, SketchName } from './sketch.ts'
 
-/** Names that stand for two things at once. */
+/** Finds names that are defined more than once. */
 export function duplicateNames(sketch: Sketch): Finding[] {
   return [
     ...repeated(sketch.hosts, 'host'),
@@ -12,7 +12,7 @@ export function duplicateNames(sketch: Sketch): Finding[] {
     ...repeated(sketch.heartbeats, 'heartbeat'),
     ...repeated(sketch.proxmox, 'Proxmox cluster', 'cluster'),
     ...repeated(sketch.expectations, 'sender'),
-    // Addresses watched from outside are hosts that are only watched.
+    // Addresses under `deadman.probe` become monitored hosts, so their names must not clash with those of other hosts.
     ...repeated([...sketch.hosts, ...sketch.outside], 'host').filter(({ path }) => path[0] === 'deadman'),
     ...sharedWithHosts(sketch),
     ...sketch.devices.flatMap((device) =>
@@ -30,7 +30,7 @@ function repeated(entries: readonly Named[], what: string, field = 'name'): Find
   return twice(named, (name) => `there are two ${what}s called ${name}`, field)
 }
 
-/** In events and evidence a reference is known by its name as a host is. */
+/** Events and evidence identify both hosts and references by name, so the two must not share one. */
 function sharedWithHosts({ hosts, references }: Sketch): Finding[] {
   return references.flatMap(({ name, path }) => {
     const host = hosts.find((other) => other.name === name)
@@ -55,7 +55,7 @@ function twice(
   })
 }
 
-/** Names in the alert path that stand for nothing. */
+/** Finds references to channels and receivers that do not exist. */
 export function unknownAlertingNames({ channels, receivers, chains, routed }: Sketch): Finding[] {
   const channelNames = channels.flatMap(({ name }) => name ?? [])
   const receiverNames = receivers.flatMap(({ name }) => name ?? [])
@@ -71,7 +71,7 @@ function unknown(used: readonly SketchName[], known: readonly string[], what: st
     .map(({ name, path }) => ({ path, ...unknownName(what, name, known, section) }))
 }
 
-/** A Proxmox cluster to which no host belongs would be read for nobody: most often its name is written otherwise. */
+/** Finds Proxmox clusters that no host belongs to. This usually means that the cluster name is misspelled. */
 export function clustersWithoutHosts({ proxmox, clusters, hosts }: Sketch): Finding[] {
   if (hosts.length === 0) return []
   return proxmox.flatMap(({ name, path }): Finding[] => {

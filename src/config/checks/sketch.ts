@@ -2,8 +2,8 @@ import { isRecord } from '../../core/json.ts'
 import { listOf, type Path } from '../path.ts'
 
 /**
- * The configuration as far as its entries refer to each other, taken from the unvalidated data: so that a typing
- * error elsewhere in the file does not hide that two hosts share an outlet.
+ * The names and cross-references in a configuration. They are taken from the unvalidated data, so that a typo elsewhere
+ * in the file does not hide that two hosts share an outlet.
  */
 export type Sketch = {
   readonly hosts: readonly SketchHost[]
@@ -11,13 +11,13 @@ export type Sketch = {
   readonly references: readonly Named[]
   readonly channels: readonly Named[]
   readonly receivers: readonly Named[]
-  /** Channels that chains of receivers name, and receivers that routes name. */
+  /** The channel names used in receiver chains. `routed` holds the receiver names used in routes. */
   readonly chains: readonly SketchName[]
   readonly routed: readonly SketchName[]
   readonly heartbeats: readonly Named[]
   readonly expectations: readonly Named[]
   readonly outside: readonly Named[]
-  /** Clusters whose Proxmox API is read, by the name that they have here. */
+  /** The clusters under `proxmox`, by their configured names. */
   readonly proxmox: readonly Named[]
   readonly clusters: readonly string[]
 }
@@ -64,7 +64,7 @@ export function sketch(data: unknown): Sketch {
   }
 }
 
-/** The alert path, as far as its entries refer to each other. */
+/** Extracts the names and cross-references from the alerting sections. */
 function alerting(root: Record<string, unknown>) {
   const alerts = isRecord(root.alerts) ? root.alerts : {}
   const deadman = isRecord(root.deadman) ? root.deadman : {}
@@ -86,7 +86,7 @@ function named(value: unknown, base: Path): Named[] {
   return maps(value, base).map(([entry, path]) => ({ name: text(entry.name), path }))
 }
 
-/** Names in a list, and in the lists within it. */
+/** Collects the names in a list, including those in nested lists. */
 function names(value: unknown, base: Path): SketchName[] {
   return listOf(value).flatMap((entry, index): SketchName[] => {
     const path = [...base, index]

@@ -1,7 +1,7 @@
 import type { ParsedFile } from '../schema/configuration.ts'
 import { type Finding, unknownName } from './finding.ts'
 
-/** Names that stand for nothing, hosts in two stages, stages out of order. */
+/** Checks the `ups` section for unknown names, hosts listed in two stages, and stages that are out of order. */
 export function upsFindings(parsed: ParsedFile): Finding[] {
   const { ups, hosts } = parsed
   const units = ups.units.map(({ name }) => name)
@@ -40,7 +40,7 @@ function stageFindings({ ups }: ParsedFile, fed: readonly string[]): Finding[] {
   return findings
 }
 
-/** Where each kind of name is given. */
+/** The section that defines each kind of name. */
 const SECTIONS = { host: 'hosts', UPS: 'ups.units', 'host of a UPS': 'ups.hosts' } as const
 
 function unknown(

@@ -11,13 +11,14 @@ export type HostsProblem = { readonly message: string; readonly value: string }
 const ENTRY = /^(?<name>[^=\s]+)\s*=\s*(?:\[(?<bracketed>[^\]]*)\]|(?<bare>[^@\s]+))(?:@(?<outlet>.*))?$/
 
 /**
- * `HOSTS`: `NAME=ADDRESS@OUTLET` with commas between, such as `pve1=192.168.1.105@0,nas=192.168.30.10`. Without an
- * outlet a host is only watched. An IPv6 address stands in brackets: `pve2=[fd00::2]@1`. All problems at once.
+ * Parses `HOSTS`, a comma-separated list of `NAME=ADDRESS@OUTLET` such as `pve1=192.168.1.105@0,nas=192.168.30.10`, and
+ * reports all problems at once. A host without an outlet is only monitored. IPv6 addresses go in brackets:
+ * `pve2=[fd00::2]@1`.
  */
 export function readHostsVariable(text: string): ReadHosts {
   const hosts: ListedHost[] = []
   const problems: HostsProblem[] = []
-  // A comma at the end is what generated lists leave behind.
+  // Generated lists often end with a comma.
   const entries = plainWord(text).replace(/,\s*$/, '').split(',')
   for (const entry of entries.map(plainWord)) {
     const read = readEntry(entry)
@@ -46,7 +47,7 @@ function entryIn(entry: string): ListedHost | string {
   return { name, address, outlet: String(Number(outlet)) }
 }
 
-/** The entry with a name and an address that can be taken; undefined where it does not give them. */
+/** Returns a corrected form of a malformed entry, or undefined if it has no usable name and address. */
 function entryMeant(entry: string): string | undefined {
   const [, name = '', written = '', outlet = ''] = /^([^=:]+)[=:]\s*([^@]+)(@\s*\d{1,5})?$/.exec(entry) ?? []
   const address = addressMeant(written.trim())?.address ?? written.trim()

@@ -5,7 +5,7 @@ const STRIP = { name: 'rack', driver: 'kasa', address: '10.0.0.5' }
 const KASA = { KASA_IP: '10.0.0.9', KASA_USERNAME: 'u', KASA_PASSWORD: 'hunter2' }
 
 describe('overlayEnvironment', () => {
-  it('makes a whole deployment of the variables, with the password by reference', () => {
+  it('the variables alone make a complete configuration, with the password as a reference', () => {
     const { data, problems } = overlayEnvironment(undefined, { ...KASA, HOSTS: 'a=10.0.0.1@0,b=[fd00::2]@5,c=nas.lan' })
     expect(problems).toEqual([])
     expect(data).toEqual({
@@ -27,19 +27,19 @@ describe('overlayEnvironment', () => {
     [undefined, ' dry-run\r\n', 'dry-run'],
     [{ mode: 'dry-run' }, 'act', 'dry-run'],
     [{ mode: 'act' }, 'production', 'act'],
-  ])('of %j and MODE=%j makes the mode %s', (file, MODE, mode) => {
+  ])('the file %j with MODE=%j gives the mode %s', (file, MODE, mode) => {
     const { data, problems } = overlayEnvironment(file, { MODE, HOSTS: 'a=10.0.0.1' })
     expect(problems).toEqual([])
     expect(data).toMatchObject({ mode })
   })
 
-  it('takes a MODE alone for that of another program', () => {
+  it('MODE alone does not count as a configuration', () => {
     expect(overlayEnvironment(undefined, { MODE: 'act' }).problems).toMatchObject([
       { message: expect.stringMatching(/^there is no configuration/) },
     ])
   })
 
-  it('names each placeholder of a manifest that was left, once', () => {
+  it('each placeholder left in a manifest is reported once', () => {
     const left = { HOSTS: 'REPLACE-ME', KASA_IP: 'REPLACE-ME', KASA_USERNAME: 'me', KASA_PASSWORD: 'REPLACE-ME\n' }
     const { problems } = overlayEnvironment(undefined, { ...left, MODE: 'dry-run' })
     expect(problems.map(({ path }) => path)).toEqual(['HOSTS', 'KASA_IP', 'KASA_PASSWORD'])
@@ -48,7 +48,7 @@ describe('overlayEnvironment', () => {
     )
   })
 
-  it('overrides the one kasa device of a file and maps hosts to it by its own name', () => {
+  it('the variables override the only kasa device of a file, and HOSTS maps to it by its name', () => {
     const { data, origins, problems } = overlayEnvironment(
       { powerDevices: [{ name: 'bmc', driver: 'fence' }, STRIP] },
       { KASA_IP: '10.0.0.9', HOSTS: 'a=10.0.0.1@2' },
@@ -63,7 +63,7 @@ describe('overlayEnvironment', () => {
     expect(origins.variable(['hosts', 0, 'power', 0])).toBe('HOSTS')
   })
 
-  it('adds a strip where the file has none', () => {
+  it('the variables add a strip if the file has none', () => {
     const { data, problems } = overlayEnvironment({ hosts: [] }, KASA)
     expect(problems).toEqual([])
     expect(data).toMatchObject({ powerDevices: [{ name: 'strip', driver: 'kasa', address: '10.0.0.9' }] })
@@ -73,18 +73,18 @@ describe('overlayEnvironment', () => {
     ['no kasa device', [{ name: 'bmc', driver: 'fence' }]],
     ['one that is bound to no account', [STRIP]],
     ['several, each with its own password', [STRIP, { ...STRIP, name: 'other', password: { file: 'x' } }]],
-  ])('leaves a file with %s as it is where only a password is set', (_, powerDevices) => {
+  ])('a password variable alone does not change a file with %s', (_, powerDevices) => {
     const { data, problems } = overlayEnvironment({ powerDevices }, { KASA_PASSWORD: 'x' })
     expect(problems).toEqual([])
     expect(data).toEqual({ powerDevices })
   })
 
-  it('asks which of several an address is meant for', () => {
+  it('KASA_IP is an error if the file has several kasa devices', () => {
     const powerDevices = [STRIP, { ...STRIP, name: 'other' }]
     expect(overlayEnvironment({ powerDevices }, KASA).problems).toMatchObject([{ path: 'KASA_IP' }])
   })
 
-  it('does not touch the data it was given', () => {
+  it('overlayEnvironment does not modify its input', () => {
     const file = { rounds: { interval: '30s' }, powerDevices: [STRIP] }
     const before = structuredClone(file)
     overlayEnvironment(file, { ...KASA, CHECK_INTERVAL: '20' })
@@ -100,7 +100,7 @@ describe('overlayEnvironment', () => {
     ['\u00A045', '45s'],
     ['10 minutes', '10m'],
     ['90 # seconds', '90s'],
-  ])('reads %j as %s', (text, duration) => {
+  ])('CHECK_INTERVAL=%j is read as %s', (text, duration) => {
     expect(overlayEnvironment({}, { CHECK_INTERVAL: text }).data).toEqual({ rounds: { interval: duration } })
   })
 
@@ -108,7 +108,7 @@ describe('overlayEnvironment', () => {
     ['quotes, as docker leaves them', '"a=10.0.0.1@0,b=10.0.0.2"\r'],
     ['quotes and dashes of a word processor', '“a=10.0.0.1@0, b=10.0.0.2”'],
     ['blanks that are none', 'a=10.0.0.1@0,\u00A0b=10.0.0.2\u200B'],
-  ])('reads HOSTS with %s', (_, text) => {
+  ])('HOSTS is parsed with %s', (_, text) => {
     const { data, problems } = overlayEnvironment({ powerDevices: [STRIP] }, { HOSTS: text })
     expect(problems).toEqual([])
     expect(data).toMatchObject({
@@ -124,17 +124,17 @@ describe('overlayEnvironment', () => {
     ['a=10.0.0.1/24@0', 'a=10.0.0.1@0'],
     ['a=https://10.0.0.1:8006@0', 'a=10.0.0.1@0'],
     ['a=fd00::2@0', 'a=[fd00::2]@0'],
-  ])('says for %s what to write', (text, meant) => {
+  ])('the error for HOSTS=%s suggests a correction', (text, meant) => {
     const { problems } = overlayEnvironment({ powerDevices: [STRIP] }, { HOSTS: text })
     expect(problems).toMatchObject([{ path: 'HOSTS', message: expect.stringMatching(/; write /) }])
     expect(problems[0]?.message.split('; write ')[1]).toBe(meant)
   })
 
-  it.each(['', '  ', '""'])('takes %j as not set', (text) => {
+  it.each(['', '  ', '""'])('a variable set to %j counts as unset', (text) => {
     expect(overlayEnvironment({}, { CHECK_INTERVAL: text, HOSTS: text, KASA_IP: text }).data).toEqual({})
   })
 
-  it('leaves broken sections of a file to the schema', () => {
+  it('overlayEnvironment leaves malformed sections for the schema to report', () => {
     const file = { rounds: 5, powerDevices: 'strip', hosts: 7 }
     const { data, problems } = overlayEnvironment(file, { CHECK_INTERVAL: '20', KASA_IP: '10.0.0.9' })
     expect(data).toEqual(file)

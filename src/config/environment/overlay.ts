@@ -30,8 +30,9 @@ const KASA_VARIABLES = Object.keys(KASA_KEYS) as (keyof typeof KASA_KEYS)[]
 const STRIP = 'strip'
 
 /**
- * Lays the environment over the file's data (undefined: there is no file, and the environment must be enough). The
- * result has the form of a file and is validated as one; `origins` knows what came from which variable.
+ * Applies the environment variables on top of the data from the file. If `data` is undefined, there is no file and the
+ * environment must be complete. The result is validated like a file, and `origins` records which variable set which
+ * value.
  */
 export function overlayEnvironment(data: unknown, env: Environment): Overlaid {
   const overlay = new Overlay(data, env)
@@ -64,9 +65,10 @@ class Overlay {
     return { data, origins: this.#origins, problems: this.#problems, warnings: this.#warnings }
   }
 
-  /** Without a file the variables must make sense together: half a deployment would guard half the hosts. */
+  /** Checks that the variables are complete when there is no file. An incomplete set would leave hosts unprotected. */
   standAlone(given: readonly VariableName[]): void {
-    // The schema judges it, as it does that of a file. Beside a file a variable of so common a name may be of anybody.
+    // The schema validates the mode later. MODE is ignored when there is a file, because such a common name may belong
+    // to another program.
     const mode = variable(this.#env, 'MODE')
     this.root.mode = mode ?? 'act'
     this.#origins.set(['mode'], mode === undefined ? ENVIRONMENT : 'MODE')
@@ -87,7 +89,9 @@ class Overlay {
     }
   }
 
-  /** A manifest that was applied as it came would watch nobody, or ask a strip that is not there. */
+  /**
+   * Rejects placeholders left in a manifest, which would otherwise monitor no host or poll a strip that does not exist.
+   */
   placeholders(given: readonly VariableName[]): void {
     for (const name of given.filter((name) => variable(this.#env, name) === PLACEHOLDER)) {
       const example = VARIABLES.find((known) => known.name === name)?.example ?? ''
@@ -113,20 +117,20 @@ class Overlay {
       return
     }
     const present = this.root[section] ?? {}
-    // A section that is not a map is the file's fault and is reported as such.
+    // The schema reports a section that is not a map as an error in the file.
     if (!isRecord(present)) return
     this.root[section] = { ...present, [key]: value }
     this.#origins.set([section, key], name)
   }
 
-  /** Applies KASA_*; answers the name of the one kasa device, if there is exactly one. */
+  /** Applies the KASA_* variables. Returns the name of the kasa device if there is exactly one. */
   kasa(given: readonly VariableName[]): string | undefined {
     const wanted = KASA_VARIABLES.filter((name) => given.includes(name))
     const devices = [...listOf(this.root.powerDevices)]
     const found = devices.flatMap((device, index) => (isRecord(device) && device.driver === 'kasa' ? [index] : []))
     const nameAt = (index: number) => nameOf(devices[index], STRIP)
     if (wanted.length > 0 && found.length > 1) {
-      // An account is set in the shell for `discover`, too; only an address has to belong to one of them.
+      // The account variables may be set in the shell for `discover`, so only KASA_IP is ambiguous.
       const names = found.map(nameAt).join(', ')
       if (wanted.includes('KASA_IP'))
         this.#problem('KASA_IP', `the file has ${found.length} kasa devices (${names}): which is meant?`)
@@ -135,7 +139,7 @@ class Overlay {
     const broken =
       this.root.powerDevices !== undefined && this.root.powerDevices !== null && !Array.isArray(this.root.powerDevices)
     if (wanted.length === 0 || broken) return found.length === 1 ? nameAt(found[0] as number) : undefined
-    // What is missing was reported already; half a device would only be reported again.
+    // The missing variables were already reported, and an incomplete device would report them again.
     if (this.#alone && wanted.length < KASA_VARIABLES.length) return undefined
     const index = found[0] ?? devices.length
     if (found.length === 0) {
@@ -144,7 +148,7 @@ class Overlay {
       this.#origins.set(['powerDevices', index], wanted[0] as string)
     }
     const device = { ...(devices[index] as Settings) }
-    // Half an account is for `discover`, where the file's device is bound to none.
+    // If the device in the file has no account, a lone username or password is assumed to be set for `discover`.
     const isUnbound = device.username === undefined && device.password === undefined && !wanted.includes('KASA_IP')
     for (const name of isUnbound && wanted.length === 1 ? [] : wanted) {
       device[KASA_KEYS[name]] = name === 'KASA_PASSWORD' ? { env: name } : variable(this.#env, name)
@@ -183,7 +187,7 @@ class Overlay {
   }
 
   stateDirectory(): void {
-    // systemd gives a list where the unit names several; the first is ours.
+    // systemd passes a list if the unit names several directories. The first one is used.
     const directory = variable(this.#env, STATE_DIRECTORY_VARIABLE)?.split(':')[0]
     if (directory === undefined || directory === '' || (this.root.stateDirectory ?? null) !== null) return
     this.root.stateDirectory = directory
@@ -200,7 +204,7 @@ class Overlay {
   }
 }
 
-/** The file is not validated yet: a name may be anything, and then the schema reports it. */
+/** Returns the name of an entry, or `otherwise` if the name is not a string. The schema reports that later. */
 function nameOf(entry: unknown, otherwise: string): string {
   return isRecord(entry) && typeof entry.name === 'string' ? entry.name : otherwise
 }
@@ -212,7 +216,7 @@ function wholeOf(text: string): number | Refused {
   return /^\d{1,9}$/.test(word) ? Number(word) : { message: 'a whole number is expected' }
 }
 
-/** Seconds as a plain number, as the original deployment has them, or a duration. */
+/** Accepts a plain number of seconds or a duration. */
 function durationOf(text: string): string | Refused {
   const word = plainWord(text)
   if (/^\d{1,9}$/.test(word)) return `${word}s`

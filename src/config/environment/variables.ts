@@ -2,15 +2,15 @@ export type Environment = Readonly<Record<string, string | undefined>>
 
 type Variable = {
   readonly name: string
-  /** The key that it sets or overrides, as it is called in the reference. */
+  /** The configuration key that the variable sets, as the reference names it. */
   readonly sets: string
   readonly meaning: string
   readonly example: string
 }
 
 /**
- * The variables of the original deployment, and MODE. They are enough without a file; all but MODE override one.
- * One literal: the loader, the reference in docs/ and the check for a configuration that was meant read it.
+ * The environment variables that configure the watchdog. They are enough without a file, and all except MODE override
+ * the file. The loader, the generated reference and the detection of a configuration all use this list.
  */
 export const VARIABLES = [
   {
@@ -68,15 +68,16 @@ export const VARIABLES = [
 
 export type VariableName = (typeof VARIABLES)[number]['name']
 
-/** Names the file to load; `--config` goes before it. */
+/** This variable names the file to load. `--config` takes precedence. */
 export const FILE_VARIABLE = 'PROXMOX_WATCHDOG_CONFIG'
 
-/** Set by systemd for `StateDirectory=`. */
+/** systemd sets this variable for `StateDirectory=`. */
 export const STATE_DIRECTORY_VARIABLE = 'STATE_DIRECTORY'
 
 /**
- * The value of a variable; one that is set to nothing counts as not set. systemd and Docker's --env-file leave a comment on
- * it, Docker quotes, too, and a file of Windows its line end. Not for a password, which may hold all of that.
+ * Returns the value of a variable, or undefined if it is unset or empty. It strips trailing comments (left by systemd
+ * and Docker's --env-file), quotes (left by Docker) and Windows line endings. Do not use it for passwords, which may
+ * contain any of these.
  */
 export function variable(env: Environment, name: string): string | undefined {
   const value = env[name]
@@ -87,7 +88,7 @@ export function variable(env: Environment, name: string): string | undefined {
   return value === undefined || value === '' ? undefined : value
 }
 
-/** Those that are set and show that a deployment is meant. A MODE may be there for another program. */
+/** Returns the configuration variables that are set. MODE is excluded because it may be set for another program. */
 export function givenVariables(env: Environment): VariableName[] {
   return VARIABLES.map(({ name }) => name).filter((name) => name !== 'MODE' && variable(env, name) !== undefined)
 }

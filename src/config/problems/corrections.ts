@@ -8,9 +8,9 @@ import { clearDuration, nearestBoolean } from './shown-value.ts'
 type Issue = z.core.$ZodIssue
 
 /**
- * The data with those values that were refused, and are clear beyond doubt, in the form that is expected: `10 minutes`,
- * `yes`, `Kasa`, a name in the quotes of a word processor. Undefined where there are none. What was accepted is not
- * touched, so that no file changes its meaning.
+ * Returns the data with rejected but unambiguous values corrected, such as `10 minutes`, `yes`, `Kasa` or a name in
+ * typographic quotes. Returns undefined if there is nothing to correct. Accepted values are never touched, so no valid
+ * file changes its meaning.
  */
 export function corrected(data: unknown, issues: readonly Issue[]): unknown {
   let result = data
@@ -30,7 +30,7 @@ function corrections(issue: Issue, base: Path, data: unknown): Correction[] {
     return found.find((some) => some.length > 0) ?? []
   }
   if (typeof given !== 'string') return []
-  // An outlet has the name that its device gives it, whatever it holds.
+  // Outlet names come from the device and may contain any character, so they are only trimmed.
   const value = path.at(-1) === 'outlet' ? given.trim() : meant(given, issue)
   return value === undefined || value === given ? [] : [{ path, value }]
 }
@@ -54,14 +54,14 @@ function booleanOf(word: string): boolean | undefined {
   return nearest === undefined || /^[01]$/.test(word) ? undefined : nearest === 'true'
 }
 
-/** The words that may stand there; undefined where it is not a choice of words. */
+/** Returns the allowed values, or undefined if the issue is not about a fixed set of values. */
 function optionsOf(issue: Issue): readonly string[] | undefined {
   if (issue.code === 'invalid_value') return issue.values.map(String)
   if (issue.code !== 'invalid_union') return undefined
   return ((issue as { options?: readonly unknown[] }).options ?? []).map(String)
 }
 
-/** A copy of the maps and lists on the way, so that what others hold stays as it is. */
+/** Sets the value at `path`. It copies the maps and lists along the path, so the input is not modified. */
 function withValue(data: unknown, path: Path, value: unknown): unknown {
   const [step, ...rest] = path
   if (step === undefined) return value

@@ -10,7 +10,7 @@ import { addressMeant, asLine, nameMeant, powerMeant, probeMeant } from './writt
 type Issue = z.core.$ZodIssue
 type Around = { readonly data: unknown; readonly schema: () => JsonSchema }
 
-/** What to write where the schema found something else, as lines of the file; undefined where nobody can know. */
+/** Suggests the YAML lines to write in place of a rejected value. Returns undefined if the intent is unclear. */
 export function lineInstead(issue: Issue, path: Path, around: Around): readonly string[] | undefined {
   const value = valueAt(around.data, path)
   if (value === undefined || value === null) return undefined
@@ -42,7 +42,7 @@ function booleanMeant(value: unknown): boolean | undefined {
   return word === undefined ? undefined : word === 'true'
 }
 
-/** `50%`, `150 W`: the unit is that of the key. */
+/** Parses a number with a redundant unit, such as `50%` or `150 W`. */
 function numberMeant(value: unknown): number | undefined {
   if (typeof value !== 'string') return undefined
   const amount = /^(\d{1,9}(?:\.\d{1,3})?)\s*(?:%|percent|w|watts?|\/(?:tcp|udp))?$/i.exec(
@@ -51,10 +51,10 @@ function numberMeant(value: unknown): number | undefined {
   return amount === undefined ? undefined : Number(amount)
 }
 
-/** The port has a key of its own, or belongs to a probe. */
+/** Suggests the bare address. A port moves to its own key or into a probe. */
 function addressLines(value: unknown, path: Path, { data, schema }: Around): readonly string[] | undefined {
   const [only] = Array.isArray(value) && value.length === 1 ? value : [value]
-  // As nginx and Go write "everywhere".
+  // nginx and Go write "all addresses" as `*:8000` or `:8000`.
   const text = path.at(-1) === 'listen' && typeof only === 'string' ? only.replace(/^\*?(?=:\d|$)/, '0.0.0.0') : only
   const meant = typeof text === 'string' ? addressMeant(text) : undefined
   if (meant === undefined) return undefined
@@ -62,7 +62,7 @@ function addressLines(value: unknown, path: Path, { data, schema }: Around): rea
   const { port } = meant
   const beside = keysAt(schema(), data, path.slice(0, -1))
   if (port === undefined || typeof path.at(-1) !== 'string') return [address]
-  // A strip has ports for two protocols, and finds them itself.
+  // A Kasa strip has a port for each of two protocols, and the driver finds the right one itself.
   if (beside.includes('legacyPort')) return [address]
   if (beside.includes('port')) return [address, `port: ${port}`]
   const isUsual = port === 8006 || valueAt(data, [...path.slice(0, -1), 'probes']) !== undefined
@@ -97,7 +97,7 @@ function listLines(value: unknown, path: Path, { data, schema }: Around): readon
   return [`- ${asLine([name], inner)}`]
 }
 
-/** A host of which only the name or the address was given, and an outlet as people write it. */
+/** Expands shorthand for a list entry, such as a bare host name, an address or `strip/0`, into the expected map. */
 function entryMeant(value: unknown, path: Path, data: unknown): unknown {
   const list = path.at(-2)
   if (typeof path.at(-1) !== 'number' || Array.isArray(value)) return undefined
@@ -127,7 +127,10 @@ function unitOf(data: unknown): unknown {
   return valueAt(data, ['ups', 'units', 0, 'name']) ?? 'UPS'
 }
 
-/** `- pve1: 192.168.1.105` and `- pve1:` with the settings under it: the name of a host as a key. */
+/**
+ * Suggests a fix for a host whose name was used as a key, as in `- pve1: 192.168.1.105` or `- pve1:` with settings
+ * below it.
+ */
 export function hostWritten(
   path: Path,
   { data, schema }: Around,
@@ -145,7 +148,7 @@ export function hostWritten(
   return { path: entry, lines: [name, asLine(['address'], inner)] }
 }
 
-/** The entry of `probes` at or above `path`, where it was written in another way than ours; with the line to write. */
+/** Finds a `probes` entry at or above `path` that uses the wrong syntax, and returns the line to write instead. */
 export function probeWritten(path: Path, { data, schema }: Around): { path: Path; line: string } | undefined {
   const at = path.lastIndexOf('probes')
   if (at < 0 || typeof path[at + 1] !== 'number') return undefined

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { issueProblems } from './issues.ts'
 import { Origins } from './origins.ts'
 
-/** The problems of `data`, and how often the schema's findings were looked at for them. */
+/** Returns the problems of `data`, and how often the schema issues were accessed to find them. */
 function checked(schema: z.ZodType, data: unknown) {
   let looks = 0
   const get = (issue: object, key: PropertyKey) => {
@@ -22,7 +22,7 @@ it('ten times as many values out of range take ten times the work', () => {
   expect(many.looks).toBeLessThanOrEqual(12 * ports(100).looks)
 })
 
-it('a text in place of a list is not also reported as too long', () => {
+it('a string in place of a list is not also reported as too long', () => {
   const { problems } = checked(z.array(z.array(z.number()).max(1)), ['text', [1, 2]])
   expect(problems.map(({ path }) => path)).toEqual(['[0]', '[1]'])
 })

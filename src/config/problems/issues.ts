@@ -14,7 +14,7 @@ import { asLine, secretMeant } from './written-otherwise.ts'
 type Issue = z.core.$ZodIssue
 export type Context = { readonly data: unknown; readonly places: Places; readonly schema: () => JsonSchema }
 
-/** What the schema found, as problems with places, values and suggestions. */
+/** Converts schema issues into problems with positions, values and suggestions. */
 export function issueProblems(
   issues: readonly Issue[],
   data: unknown,
@@ -22,7 +22,7 @@ export function issueProblems(
   schema: () => JsonSchema,
 ): Problem[] {
   const context = { data, places, schema }
-  // A text where a list belongs has no length that matters.
+  // Length errors are dropped for a value of the wrong type, such as a string in place of a list.
   const placeOf = ({ path }: Issue) => formatPath(path as Path)
   const ofWrongKind = new Set(issues.filter(({ code }) => code === 'invalid_type').map(placeOf))
   const relevant = issues.filter((issue) => !/^too_/.test(issue.code) || !ofWrongKind.has(placeOf(issue)))
@@ -42,7 +42,7 @@ function translate(issue: Issue, base: Path, context: Context): Problem[] {
     return [problemOf(message, host.path, context, { instead: host.lines, showShape: false })]
   }
   const written = misspelt(path, context)
-  // Of an entry whose kind is not known, the other keys are not looked at.
+  // If the kind of an entry is unknown, the schema does not check its other keys, so the typo is reported here.
   if (written !== undefined) return 'discriminator' in issue ? [unknownKey(written, path.slice(0, -1), context)] : []
   if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey(key, path, context))
   if (issue.code === 'invalid_union') {
@@ -52,7 +52,7 @@ function translate(issue: Issue, base: Path, context: Context): Problem[] {
   return [plainProblem(issue, path, context)]
 }
 
-/** The key that stands there for the one at `path`: a wrong key is reported as such, and what it was meant to be is not missing. */
+/** Returns the key that is a misspelling of the one at `path`. The typo is then reported instead of a missing key. */
 function misspelt(path: Path, context: Context): string | undefined {
   const [map, key] = [valueAt(context.data, path.slice(0, -1)), path.at(-1)]
   if (!isRecord(map) || typeof key !== 'string' || Object.hasOwn(map, key)) return undefined
@@ -60,7 +60,7 @@ function misspelt(path: Path, context: Context): string | undefined {
   return Object.keys(map).find((one) => !known.includes(one) && keyMeant(one, known, map) === key)
 }
 
-/** `nam` and `name pve1`. */
+/** Returns the known key that was probably intended by a typo such as `nam` or `name pve1`. */
 function keyMeant(key: string, known: readonly string[], map: unknown): string | undefined {
   const [, word = ''] = TORN_KEY.exec(key) ?? []
   if (known.includes(word)) return word
@@ -70,7 +70,7 @@ function keyMeant(key: string, known: readonly string[], map: unknown): string |
   )
 }
 
-/** What other programs call our keys, the likelier first. */
+/** Key names used by other programs, each mapped to our keys with the most likely one first. */
 const OTHER_KEYS: readonly [RegExp, readonly string[]][] = [
   [/^(?:host|hostname|fqdn|node)$/i, ['name', 'address', 'server']],
   [/^(?:ip|ipv4|ipv6|ipaddress|addr|url|target)$/i, ['address', 'server']],
@@ -86,7 +86,9 @@ const OTHER_KEYS: readonly [RegExp, readonly string[]][] = [
 
 const TORN_KEY = /^([A-Za-z]+)[ =:]+([^\s[\]{}][^[\]{}]*)$/
 
-/** Of several forms, the one of the kind that was written (text, map); its complaints are the useful ones. */
+/**
+ * Reports the errors of the union member whose type (string or map) matches the value, since those are the useful ones.
+ */
 function closestForm(forms: readonly (readonly Issue[])[], path: Path, context: Context): Problem[] {
   const value = valueAt(context.data, path)
   const isText = typeof value === 'string'
@@ -145,9 +147,9 @@ function plainProblem(issue: Issue, path: Path, context: Context): Problem {
   return problemOf(issue.message, path, context, {
     suggestion: instead === undefined ? suggestionFor(issue, value) : undefined,
     instead,
-    // A rule over several keys may point to one that is not there; that does not make it a required one.
+    // A rule that spans several keys may point to an absent key, which does not make that key required.
     required: issue.code !== 'custom',
-    // That it is a list is news only where none was expected.
+    // "Found a list" is only helpful if a list was not expected.
     showShape: issue.code === 'invalid_type',
   })
 }

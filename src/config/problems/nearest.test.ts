@@ -10,7 +10,9 @@ describe('nearest', () => {
     ['hots', ['http', 'hosts', 'log'], 'hosts'],
     ['kassa', ['kasa', 'fence'], 'kasa'],
     ['htps', ['http', 'https', 'tcp'], 'https'],
-  ])('finds what %s was meant to be', (word, candidates, meant) => expect(nearest(word, candidates)).toBe(meant))
+  ])('nearest finds the intended word for %s', (word, candidates, meant) =>
+    expect(nearest(word, candidates)).toBe(meant),
+  )
 
   it.each([
     ['shelly', ['kasa', 'fence', 'command']],
@@ -18,5 +20,5 @@ describe('nearest', () => {
     ['', ['interval']],
     ['colour', []],
     ['a'.repeat(10_000), ['a'.repeat(9_999)]],
-  ])('leaves %.10s alone', (word, candidates) => expect(nearest(word, candidates)).toBeUndefined())
+  ])('nearest suggests nothing for %.10s', (word, candidates) => expect(nearest(word, candidates)).toBeUndefined())
 })

@@ -1,11 +1,11 @@
 const MAX_WORD = 64
 
-/** Letters only count: `failure_threshold`, `Failure-Threshold` and `failureThreshold` are the same word. */
+/** Ignores case and separators, so that `failure_threshold`, `Failure-Threshold` and `failureThreshold` are equal. */
 function plain(word: string): string {
   return word.toLowerCase().replaceAll(/[-_\s]/g, '')
 }
 
-/** The number of letters to insert, drop or replace to get from `a` to `b`; neighbours swapped count once. */
+/** Returns the edit distance between `a` and `b`. Swapping two adjacent letters counts as one edit. */
 function editDistance(a: string, b: string): number {
   let beforeLast: number[] = []
   let last = Array.from({ length: b.length + 1 }, (_, j) => j)
@@ -30,7 +30,7 @@ function lettersMissing(wanted: string, offered: string): number {
   return missing
 }
 
-/** The candidate that was most likely meant by `word`; undefined where none is near. */
+/** Returns the candidate closest to `word`, or undefined if none is close. */
 export function nearest(word: string, candidates: readonly string[]): string | undefined {
   const wanted = plain(word)
   if (wanted === '' || wanted.length > MAX_WORD) return undefined
@@ -44,7 +44,7 @@ export function nearest(word: string, candidates: readonly string[]): string | u
     if (!begins && lettersMissing(wanted, offered) > maxDistance) continue
     const distance = editDistance(wanted, offered)
     const near = distance <= maxDistance
-    // A one-letter name is one edit away from every other: that is no likeness.
+    // Any two one-letter names are one edit apart, which does not make them similar.
     const alike = distance < Math.max(wanted.length, offered.length)
     if ((!near && !begins) || !alike) continue
     const weight = begins ? Math.min(distance, 1) : distance

@@ -4,7 +4,7 @@ import type { Position, SourceDocument } from '../yaml/document.ts'
 
 export const ENVIRONMENT = 'environment'
 
-/** Which values did not come from the file: path to the variable that gave it. */
+/** Records which environment variable set each value that did not come from the file. */
 export class Origins {
   readonly #variables = new Map<string, string>()
 
@@ -12,7 +12,7 @@ export class Origins {
     this.#variables.set(formatPath(path), variable)
   }
 
-  /** The variable that gave the value at `path`, or the map or list that holds it. */
+  /** Returns the variable that set the value at `path` or one of its ancestors. */
   variable(path: Path): string | undefined {
     for (let length = path.length; length > 0; length--) {
       const variable = this.#variables.get(formatPath(path.slice(0, length)))
@@ -21,16 +21,16 @@ export class Origins {
     return undefined
   }
 
-  /** The variable of exactly this value. */
+  /** Returns the variable that set the value at exactly this path. */
   exactly(path: Path): string | undefined {
     return this.#variables.get(formatPath(path))
   }
 }
 
-/** Where a value of the merged configuration stands: in the file, or in a variable. */
+/** The sources used to trace a value of the merged configuration back to a line or a variable. */
 export type Places = { readonly document?: SourceDocument | undefined; readonly origins: Origins }
 
-/** A problem at its place. */
+/** Creates a problem that points to the line or variable that set the value at `path`. */
 export function problemAt(
   places: Places,
   path: Path,
@@ -42,14 +42,14 @@ export function problemAt(
   if (variable !== undefined || document === undefined) {
     const tail = formatPath(path)
     const message = variable === undefined || tail === '' ? found.message : `${found.message} (${tail})`
-    // A variable has no lines.
+    // Suggested YAML lines do not apply to a variable.
     const { instead: _, ...rest } = found
     return { ...rest, file: ENVIRONMENT, path: variable ?? tail, message }
   }
   return { ...found, file: document.file, ...document.position(path, at), path: formatPath(path) }
 }
 
-/** `line 31`, `from HOSTS`: the place of the first of two, for the sentence about the second. */
+/** Describes where a value was set, such as `line 31` or `from HOSTS`, for a message about a conflicting value. */
 export function placeWords(places: Places, path: Path): string {
   const variable = places.origins.variable(path)
   if (variable !== undefined) return `from ${variable}`

@@ -10,10 +10,10 @@ const EXPECTED: Readonly<Record<string, string>> = {
   array: 'a list is expected',
 }
 
-/** What is said of a union none of whose forms fits and which has no sentence of its own. */
+/** The fallback message for a value that matches no member of a union. */
 export const NO_FORM_FITS = 'this has none of the expected forms'
 
-/** Our sentence for what the schema found, where the schema itself has none. Never holds the value. */
+/** Returns the message for an issue whose schema defines none. The message never contains the value. */
 export function sentenceOf(issue: z.core.$ZodRawIssue): string {
   switch (issue.code) {
     case 'invalid_type':
@@ -45,7 +45,7 @@ function bound(low: boolean, issue: z.core.$ZodRawIssue): string {
   if (issue.origin === 'string')
     return low && limit === 1 ? 'this may not be empty' : `${word(low)} ${limit} characters are expected`
   if (issue.origin === 'array') return `${word(low)} ${limit} ${limit === 1 ? 'entry is' : 'entries are'} expected`
-  // A bound of JavaScript's numbers says nothing to anybody.
+  // JavaScript's maximum safe integer would mean nothing to the user.
   if (Math.abs(limit) >= Number.MAX_SAFE_INTEGER) return 'a smaller number is expected'
   const exclusive = issue.inclusive === false
   if (exclusive) return `${low ? 'more' : 'less'} than ${limit} is expected`

@@ -4,17 +4,17 @@ const MAX = 60
 const SECRET_WORD = /pass|secret|token|credential|community/i
 const SECRET_KEY = /pass|secret|token|credential|community|private|api[-_]?key|auth[-_]?key|^key$/i
 
-/** Whether something at `path` could be a secret by its name. Errs on the side of silence. */
+/** Reports whether a key on `path` suggests a secret. When in doubt, it returns true. */
 export function mayBeSecret(path: Path): boolean {
   return path.some((step) => typeof step === 'string' && SECRET_KEY.test(step))
 }
 
-/** A value as it may be shown in a message: one line, short, without the password in an address. */
+/** Formats a value for a message: on one line, shortened, and without the credentials in a URL. */
 export function shownValue(value: unknown): string | undefined {
   if (value === null || value === undefined) return undefined
   if (Array.isArray(value)) return 'a list'
   if (typeof value === 'object') return 'a map'
-  // A forgotten colon makes a password part of the text before it.
+  // A missing colon can make a password part of the preceding value.
   if (typeof value === 'string' && SECRET_WORD.test(value)) return undefined
   const text = String(value)
     .replaceAll(/\/\/[^/@\s]*@/g, '//***@')
@@ -34,20 +34,20 @@ const UNITS: readonly [RegExp, string][] = [
 ]
 const AMOUNT = /(\d{1,9}(?:\.\d{1,3})?)\s*([a-z]+)\.?/gi
 
-/** `10 minutes` as `10m`, `1 hour and 30 min` as `1h30m`; undefined where it could be anything else. */
+/** Converts `10 minutes` to `10m` and `1 hour and 30 min` to `1h30m`. Returns undefined if the text is ambiguous. */
 export function clearDuration(text: string): string | undefined {
-  // A capital alone may be months, or millions.
+  // A capital M could mean months or millions.
   if (/\d\s*M(?![A-Za-z])/.test(text)) return undefined
   if (text.replaceAll(AMOUNT, '').replaceAll(/\b(?:and|und)\b|[\s,]/gi, '') !== '') return undefined
   const parts = [...text.matchAll(AMOUNT)].map(([, amount, word = '']) => {
     const unit = UNITS.find(([pattern]) => pattern.test(word.toLowerCase()))?.[1]
-    // The longest unit that the configuration knows is a day.
+    // The largest unit in the configuration is the day.
     return unit === 'w' ? `${7 * Number(amount)}d` : unit === undefined ? undefined : `${amount}${unit}`
   })
   return parts.length === 0 || parts.includes(undefined) ? undefined : parts.join('')
 }
 
-/** What was probably meant by a malformed duration: `30` as `30s`, `1,5 h` as `1.5h`, `PT10M` as `10m`. */
+/** Guesses the intent of a malformed duration: `30` becomes `30s`, `1,5 h` becomes `1.5h` and `PT10M` becomes `10m`. */
 export function nearestDuration(value: unknown): string | undefined {
   if (typeof value !== 'string' && typeof value !== 'number') return undefined
   const text = String(value).trim()
@@ -58,7 +58,7 @@ export function nearestDuration(value: unknown): string | undefined {
   )
 }
 
-/** `yes` and `on` are text in YAML 1.2; what was meant is plain. */
+/** Maps words such as `yes` and `on`, which are strings in YAML 1.2, to `true` or `false`. */
 export function nearestBoolean(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
   if (/^(?:y|yes|on|true|1|ja|enabled?)$/i.test(value)) return 'true'

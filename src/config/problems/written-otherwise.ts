@@ -3,7 +3,7 @@ import { isRecord } from '../../core/json.ts'
 import type { Path } from '../path.ts'
 import { isNetworkAddress } from '../values.ts'
 
-/** `KEY: VALUE` as it stands in a file, on one line; the value alone where it is an entry of a list. */
+/** Formats `KEY: VALUE` as one line of YAML. For a list entry, it formats only the value. */
 export function asLine(path: Path, value: unknown): string {
   const key = path.at(-1)
   return typeof key === 'string' ? `${key}: ${flow(value)}` : flow(value)
@@ -23,8 +23,8 @@ function flow(value: unknown): string {
 const isNotText = (text: string) => /^(?:[\d.]+(?:e\d+)?|0x[\da-f]+|true|false|null)$/i.test(text) && isIP(text) === 0
 
 /**
- * `strip/0`, `strip:0`, `strip 0`, `strip@0`, `{ strip: 0 }`: an outlet as people write it. Any other map is one already. A
- * number alone is an outlet of `only`, if there is but one device.
+ * Parses outlet shorthand such as `strip/0`, `strip:0`, `strip 0`, `strip@0` or `{ strip: 0 }`. Any other map is
+ * returned unchanged. A bare number refers to an outlet of the device `only`.
  */
 export function powerMeant(value: unknown, only = 'DEVICE'): unknown {
   if (isRecord(value)) {
@@ -44,7 +44,7 @@ const OTHER_NAMES: Readonly<Record<string, unknown>> = {
   ssh: { tcp: { port: 22 } },
 }
 
-/** `{ type: tcp, port: 22 }`, `{ tcp: 22 }`, `tcp:22` and `ping`, as an entry of `probes`. */
+/** Converts `{ type: tcp, port: 22 }`, `{ tcp: 22 }`, `tcp:22` or `ping` to a valid entry of `probes`. */
 export function probeMeant(value: unknown, kinds: readonly string[]): unknown {
   if (typeof value === 'string') {
     const [, kind = '', port] = /^([a-z]+)(?:\s*[:/\s]\s*(\d{1,5}))?$/i.exec(value) ?? []
@@ -67,8 +67,8 @@ export function probeMeant(value: unknown, kinds: readonly string[]): unknown {
 }
 
 /**
- * `$KASA_PASSWORD`, `env:KASA_PASSWORD` and `/etc/kasa.txt` where a secret belongs, as the reference that is meant. Undefined
- * for whatever could be the secret itself.
+ * Converts `$KASA_PASSWORD`, `env:KASA_PASSWORD` or `/etc/kasa.txt` to a secret reference. Returns undefined for
+ * anything that could be the secret itself.
  */
 export function secretMeant(value: unknown): unknown {
   if (typeof value !== 'string') return undefined
@@ -82,7 +82,10 @@ export function secretMeant(value: unknown): unknown {
 
 export type AddressMeant = { readonly address: string; readonly port?: number }
 
-/** The address within a URL, before a port, or with the length of its network; undefined where none stands out. */
+/**
+ * Extracts the address from a URL, from `HOST:PORT` or from CIDR notation. Returns undefined if there is no clear
+ * address.
+ */
 export function addressMeant(written: string): AddressMeant | undefined {
   const text = tidied(written)
   const [, scheme, bracketed, bare = '', port, rest = ''] =
@@ -96,14 +99,14 @@ export function addressMeant(written: string): AddressMeant | undefined {
   return port === undefined ? { address: plain } : { address: plain, port: Number(port) }
 }
 
-/** Without brackets and a comment around it; `192. 168.1.105` and `192,168,1,105` have only one meaning. */
+/** Removes enclosing brackets and trailing comments, and repairs typos such as `192. 168.1.105` and `192,168,1,105`. */
 function tidied(written: string): string {
   const bare = written.replace(/\s*(?:#|\/\/\s).*$/, '').replace(/^[<(]\s*(.*?)\s*[>)]$/, '$1')
   const dotted = bare.replaceAll(/\s*[.,]\s*/g, '.')
   return isIP(dotted) === 4 ? dotted : bare
 }
 
-/** `192.168.1.0/24` names no machine. */
+/** Reports whether the address is that of a network, such as `192.168.1.0/24`, rather than a machine. */
 function isNetwork(address: string, length: number): boolean {
   if (isIP(address) !== 4 || length >= 31) return false
   const bits = address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0)
@@ -121,7 +124,7 @@ const LETTERS: Readonly<Record<string, string>> = {
   đ: 'd',
 }
 
-/** `Büro Knoten` as `Buero-Knoten`: a name in the letters that a host name can have. */
+/** Converts text to the characters allowed in a host name. For example, `Büro Knoten` becomes `Buero-Knoten`. */
 export function nameMeant(text: string): string {
   return text
     .normalize('NFC')

@@ -6,7 +6,7 @@ import { isSecret, keyTable, table } from './table.ts'
 
 const MADE = '<!-- Made by `npm run generate` from the schema. Changes belong there. -->'
 
-/** docs/configuration.md. */
+/** Renders docs/configuration.md. */
 export function renderReference(registries: Registries): string {
   const schema = configurationJsonSchema(registries)
   const parts = [

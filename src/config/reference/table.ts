@@ -31,7 +31,7 @@ function defaultWords(schema: JsonSchema, required: boolean): string {
 
 const MAX_SHOWN_LIMIT = 1_000_000_000
 
-/** What may stand at a key, in a few words for a table. */
+/** Describes the type of a key in a few words for a table cell. */
 function typeWords(schema: JsonSchema): string {
   if (schema.const !== undefined) return `\`${schema.const}\``
   if (schema.enum !== undefined) return schema.enum.map((value) => `\`${value}\``).join(' or ')

@@ -37,7 +37,7 @@ export const nobodyOutside: RiskRule = ({ mode, alerting }) => {
   ]
 }
 
-/** An alert that a route sends to nobody is recorded and never sent. */
+/** Warns about routes without receivers that match critical alerts. Such alerts are recorded but never sent. */
 export const criticalToNobody: RiskRule = ({ alerting }): Risk[] => {
   const { routes } = alerting.alerts
   const dropping = routes.flatMap(({ receivers, severities }, index) => {
@@ -54,7 +54,7 @@ export const criticalToNobody: RiskRule = ({ alerting }): Risk[] => {
   ]
 }
 
-/** A channel that no chain names is only reached by emergencies, drills and tests. */
+/** Warns about channels that are in no chain. They only receive emergencies, drills and tests. */
 export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
   const { channels, alerts } = alerting
   if (alerts.receivers.length === 0) return []
@@ -70,7 +70,9 @@ export const unusedChannel: RiskRule = ({ alerting }): Risk[] => {
   ]
 }
 
-/** A URL is a secret, so the schema cannot look into it. One that is missing is reported as such. */
+/**
+ * Validates channel URLs, which the schema cannot do because they are secrets. Another rule reports missing secrets.
+ */
 export const channelUrl: RiskRule = ({ alerting }, { revealSecrets = false, troubleWithUrl }): Risk[] => {
   if (!revealSecrets || troubleWithUrl === undefined) return []
   return alerting.channels.flatMap(({ name, type, settings }): Risk[] => {

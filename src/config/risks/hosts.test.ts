@@ -14,22 +14,22 @@ function risksIn(guest, text) {
   return carrierUnknown(loaded.configuration, { guest }).map(({ sentence }) => sentence)
 }
 
-describe('a watchdog in a guest that does not know which host carries it', () => {
-  test('is warned of cutting its own power', () => {
+describe('carrier-unknown', () => {
+  test('a watchdog in a guest on an unknown host is warned that it could cut its own power', () => {
     expect(risksIn('container', CYCLED)).toEqual([expect.stringMatching(/runs in a container.*\(pve1\)/)])
     expect(risksIn('virtual machine', CYCLED)).toHaveLength(1)
   })
 
   test.each([
     ['on a machine of its own', undefined, CYCLED],
-    ['that is named', 'container', CYCLED.replace('outlet: 0 }]', 'outlet: 0 }], runsHere: true')],
+    ['if runsHere is set', 'container', CYCLED.replace('outlet: 0 }]', 'outlet: 0 }], runsHere: true')],
     [
-      'where the cluster knows',
+      'if the Proxmox API is configured',
       'container',
       `${CYCLED}proxmox: [{ endpoints: [{ url: 'https://10.0.0.1:8006' }], token: { id: 'a@pve!b', secret: { env: T } } }]`,
     ],
-    ['where nothing is cycled', 'container', 'hosts: [{ name: pve1, address: 10.0.0.1 }]'],
-  ])('and not %s', (_case, guest, text) => {
+    ['if no host is power-cycled', 'container', 'hosts: [{ name: pve1, address: 10.0.0.1 }]'],
+  ])('carrier-unknown is not reported %s', (_case, guest, text) => {
     expect(risksIn(guest, text)).toEqual([])
   })
 })

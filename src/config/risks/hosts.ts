@@ -8,7 +8,7 @@ const names = (hosts: readonly HostConfiguration[]) => enumerate(hosts.map(({ na
 const isCycled = ({ levels, runsHere }: HostConfiguration) => levels.length > 0 && !runsHere
 
 export const noHosts: RiskRule = ({ hosts, alerting }) => {
-  // A dead man's switch and a relay have enough to do without.
+  // A dead man's switch or a relay is useful without any hosts.
   if (hosts.length > 0 || alerting.expectations.length > 0 || alerting.hooks !== undefined) return []
   return [
     {
@@ -48,7 +48,9 @@ export const runsHere: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) =
   })
 }
 
-/** The API of Proxmox shows which node runs the watchdog; without it nothing does. */
+/**
+ * Warns if the watchdog runs in a guest on an unknown host. Only `runsHere` or the Proxmox API can identify that host.
+ */
 export const carrierUnknown: RiskRule = ({ hosts, proxmox }, { guest }) => {
   const cycled = hosts.filter(isCycled)
   const isKnown = hosts.some((host) => host.runsHere) || proxmox.length > 0
@@ -95,7 +97,7 @@ export const sharedAddress: RiskRule = ({ hosts }) => {
   for (const host of hosts) byAddress.set(host.address, [...(byAddress.get(host.address) ?? []), host])
   return [...byAddress].flatMap(([address, sharing]) => {
     if (sharing.length < 2 || !sharing.some(isCycled)) return []
-    // Told apart by their ports, as services behind one forwarding address are.
+    // Hosts may share an address if their ports differ, as with port forwarding.
     const probes = sharing.flatMap((host) => host.channels.map(({ name }) => name))
     if (new Set(probes).size === probes.length) return []
     return [
@@ -108,7 +110,7 @@ export const sharedAddress: RiskRule = ({ hosts }) => {
   })
 }
 
-/** Two names for the program, and one for people. */
+/** Warns about names that differ only in case. The program treats them as distinct, but people do not. */
 export const namesAlike: RiskRule = ({ hosts, powerDevices }) => [
   ...alike('hosts', hosts),
   ...alike('power devices', powerDevices),
@@ -130,7 +132,7 @@ function alike(what: string, named: readonly { readonly name: string }[]): Risk[
   })
 }
 
-/** `192.168.1.1O5` is a host name to everybody but its writer. */
+/** Warns about typos such as `192.168.1.1O5` (with the letter O), which would be resolved as a host name. */
 export const addressMistyped: RiskRule = (configuration) =>
   addressed(configuration).flatMap(({ name, address }): Risk[] => {
     const meant = address.replaceAll(/o/gi, '0').replaceAll(/[il]/gi, '1')
@@ -177,13 +179,18 @@ export const referenceIsHost: RiskRule = ({ references, hosts }) => {
   })
 }
 
-/** Hosts whose death silences whoever a guard waits for: once dead they stay dead. */
+/**
+ * Warns about hosts that can never be recovered, because their failure also removes the evidence that a guard needs.
+ */
 export const neverRecovered: RiskRule = (configuration, surroundings) => [
   ...withoutPeers(configuration),
   ...withoutReference(configuration, surroundings),
 ]
 
-/** Every endpoint of its cluster is its own. The only host of a cluster may well be its only node. */
+/**
+ * Finds nodes that provide all API endpoints of their cluster. A cluster with one host is skipped, since it may really
+ * have only one node.
+ */
 function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
   return proxmox.flatMap((entry): Risk[] => {
     const nodes = hosts.filter(({ cluster }) => cluster === entry.cluster)
@@ -206,10 +213,10 @@ function isOf({ url, node }: ProxmoxConfiguration['endpoints'][number], { name, 
   return host === address.toLowerCase() || host === name.toLowerCase()
 }
 
-/** With it everything is gone that could tell its death from a fault in the watchdog’s own network. */
+/** Finds hosts whose failure leaves no target that could rule out a fault in the watchdog's own network. */
 function withoutReference(configuration: Configuration, { gateway }: Surroundings): Risk[] {
   const { references, hosts } = configuration
-  // Of a machine that was not looked at it is not known that it has no gateway.
+  // If this machine was not inspected, it is assumed to have a gateway.
   const isAlone =
     references.length === 0 && !standInProbe(configuration, gateway === 'none' ? undefined : (gateway ?? ''))
   const lost = hosts.filter((host) => {

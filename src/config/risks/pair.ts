@@ -2,7 +2,7 @@ import type { RiskRule } from './risk.ts'
 
 const LOOPBACK = /^https?:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\])(?:[:/]|$)/
 
-/** The next leader carries out the requests that it finds in etcd. */
+/** Warns about an unprotected etcd. The next leader carries out any request that it finds there. */
 export const etcdOpen: RiskRule = ({ pair }) => {
   if (pair === undefined) return []
   const isKnown = pair.login !== undefined || pair.tls?.certificateFile !== undefined
@@ -17,7 +17,7 @@ export const etcdOpen: RiskRule = ({ pair }) => {
   ]
 }
 
-/** Which hosts carry the members of etcd cannot be seen from here. */
+/** Warns whenever a pair has a power failure plan, because the configuration does not show which hosts run etcd. */
 export const planNeedsEtcd: RiskRule = ({ pair, ups }) => {
   if (pair === undefined || ups === undefined || ups.policy.hosts.length === 0) return []
   return [

@@ -27,7 +27,7 @@ const device = (settings: string) => `${HOSTS}powerDevices: [{ name: it, ${setti
 const fence = (agent: string, options: string) =>
   `${HOSTS}powerDevices: [{ name: it, driver: fence, agent: ${agent}, options: { username: a, password: ${SECRET}, ${options} } }]\n`
 
-describe('a secret that others can read on the way', () => {
+describe('unencrypted secrets', () => {
   it.each([
     ['a token', channel(`type: webhook, url: 'http://10.0.0.9/x', token: ${SECRET}`)],
     ['a header', channel(`type: webhook, url: 'http://10.0.0.9/x', headers: { X-Key: ${SECRET} }`)],
@@ -57,7 +57,7 @@ describe('a secret that others can read on the way', () => {
     ['HTTP as ordered', fence('fence_pve', 'ip: 10.0.0.9, ssl: false')],
     ['SNMP', fence('fence_apc_snmp', 'ip: 10.0.0.9')],
     ['IPMI 1.5', fence('fence_ipmilan', 'ip: 10.0.0.9')],
-  ])('is named: %s', (_, text, secret = 'abc') => {
+  ])('an unencrypted secret is reported: %s', (_, text, secret = 'abc') => {
     const found = reported(text, secret)
     expect(found).toEqual([expect.stringMatching(/^secret-in-clear: The secret of .*(?:it|relay) goes /)])
     expect(found.join()).not.toContain('abc')
@@ -80,11 +80,11 @@ describe('a secret that others can read on the way', () => {
     ['SNMP 3', fence('fence_apc_snmp', 'ip: 10.0.0.9, snmp_version: 3')],
     ['IPMI 2', fence('fence_ipmilan', 'ip: 10.0.0.9, lanplus: 1')],
     ['KLAP', `${HOSTS}powerDevices: [{ name: it, driver: kasa, address: 10.0.0.9, username: a, password: ${SECRET} }]`],
-  ])('is not seen where there is none: %s', (_, text) => expect(reported(text)).toEqual([]))
+  ])('no unencrypted secret is reported: %s', (_, text) => expect(reported(text)).toEqual([]))
 })
 
 describe('the API', () => {
-  it('is named where the network can read it, and so are tokens that come in there', () => {
+  it('an API open to the network is a risk, and so are tokens sent to it over HTTP', () => {
     const hosts = 'hosts: [{ name: pve1, address: 10.0.0.1 }]\n'
     expect(reported(hosts)).toEqual([expect.stringMatching(/^api-open: .* port 8000 .*0\.0\.0\.0/)])
     for (const own of ['127.0.0.1', 'localhost', '"::1"']) {

@@ -5,12 +5,12 @@ import { Secret, SecretMissing } from '../secret.ts'
 import { configured, enumerate, type Risk, type RiskRule, type Surroundings } from './risk.ts'
 
 const LOOPBACK = /^(?:127(?:\.\d+){3}|\[?::1\]?|\[?::ffff:(?:127\.|7f)[\d.a-f:]*\]?|(?:.+\.)?localhost\.?)$/i
-/** Keys of addresses with which a secret goes along. */
+/** The keys of the addresses that secrets are sent to. */
 const ADDRESS_KEYS = ['url', 'failUrl', 'webhook', 'server', 'servers', 'base', 'apiUrl', 'peer']
 
 /**
- * Secrets that whoever listens on the way can read. The driver of a power device declares that itself. Proxmox is only
- * asked by https, and mail servers get no password without TLS.
+ * Warns about secrets that are sent unencrypted. Power drivers declare this themselves. Proxmox is always contacted
+ * over HTTPS, and mail passwords are never sent without TLS.
  */
 export const secretInClear: RiskRule = (configuration, surroundings) => {
   const devices = configuration.powerDevices.map(({ name, secretInClear: way }) => {
@@ -28,7 +28,7 @@ export const secretInClear: RiskRule = (configuration, surroundings) => {
 
 type Way = { readonly how: string; readonly remedy: string }
 
-/** A channel that is written as one URL is looked at as if it had been written out. */
+/** Expands a channel given as a single URL into the equivalent settings. */
 function asMeant(settings: unknown, { revealSecrets = false, settingsOfUrl }: Surroundings): unknown {
   const url = isRecord(settings) && settings.url instanceof Secret ? settings.url : undefined
   return (revealSecrets && url !== undefined ? settingsOfUrl?.(url) : undefined) ?? settings
@@ -43,7 +43,7 @@ function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefi
     return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and the UPS here its `tls`.' }
   }
   const addresses = ADDRESS_KEYS.flatMap((key) => addressesIn(settings[key], surroundings))
-  // What only signs a message is not sent with it.
+  // The signing secret is never transmitted.
   const { signingSecret: _, ...sent } = settings
   if (!holdsSecret(sent) || !addresses.some((url) => url.protocol === 'http:' && leaves(url.hostname))) return undefined
   return { how: 'over plain HTTP', remedy: 'Use an address with https, or one on this machine.' }
@@ -72,19 +72,22 @@ function holdsSecret(settings: unknown): boolean {
   return typeof settings === 'object' && settings !== null && Object.values(settings).some(holdsSecret)
 }
 
-/** Nobody listens on the way from this machine to itself. */
+/** Reports whether `host` is this machine, so that the traffic cannot be intercepted on the network. */
 function staysHere(host: string, { ownAddresses = [] }: Pick<Surroundings, 'ownAddresses'>): boolean {
   return LOOPBACK.test(host) || ownAddresses.includes(host.replace(/^\[|\]$/g, ''))
 }
 
-/** Where other machines can use the read-only API without a login, or undefined if they cannot. */
+/**
+ * Returns the port or URL at which other machines can use the read-only API without a login, or undefined if they
+ * cannot.
+ */
 export function openToNetworkAt({ listen, port, read, url }: Configuration['http']): string | undefined {
   if (read === 'login') return undefined
   if (!LOOPBACK.test(listen)) return `port ${port}`
   return url === undefined || LOOPBACK.test(new URL(url).hostname) ? undefined : url
 }
 
-/** What others can read at our port, and the tokens that they send there. */
+/** Warns if other machines can read the API without a login, or must send their tokens over plain HTTP. */
 export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => {
   const where = openToNetworkAt(http)
   if (LOOPBACK.test(http.listen)) {

@@ -1,12 +1,12 @@
 import type { Configuration } from '../configuration.ts'
 import type { Revealable } from '../secret.ts'
 
-/** Something that works as configured and may hurt all the same. */
+/** A warning about a configuration that is valid but may cause harm. */
 export type Risk = {
   readonly code: RiskCode
-  /** What is the case. */
+  /** The description of the risk. */
   readonly sentence: string
-  /** What to do about it. */
+  /** The advice on how to remove the risk. */
   readonly remedy: string
 }
 
@@ -52,38 +52,38 @@ export const RISK_CODES = [
 ] as const
 export type RiskCode = (typeof RISK_CODES)[number]
 
-/** What was found out about this machine; anything not known is left out. */
+/** Facts about the machine that the watchdog runs on. Unknown facts are omitted. */
 export type Surroundings = {
-  /** Addresses of this machine's interfaces. */
+  /** The addresses of this machine's network interfaces. */
   readonly ownAddresses?: readonly string[]
   readonly hostName?: string
-  /** What kind of guest this machine is; undefined where it seems to be none. */
+  /** The kind of guest that this machine is, or undefined if it appears to be physical. */
   readonly guest?: 'container' | 'virtual machine'
-  /** The address of the default gateway; `none` where there is none. */
+  /** The address of the default gateway, or `none` if there is no gateway. */
   readonly gateway?: string
-  /** Permission bits of a file; undefined where it cannot be looked at. */
+  /** Returns the permission bits of a file, or undefined if they cannot be read. */
   readonly fileMode?: (file: string) => number | undefined
-  /** Whether the user of the service may read a file; undefined where there is none. */
+  /** Reports whether the service user may read a file. Returns undefined if there is no such user. */
   readonly serviceMayRead?: (file: string) => boolean | undefined
-  /** What systemd does not take of the environment file of the service. */
+  /** Describes the part of the service's environment file that systemd ignores, if any. */
   readonly environmentTrouble?: () => { readonly file: string; readonly words: string } | undefined
-  /** Whether the secrets can be revealed is looked at only where this says so: it reads their files. */
+  /** Enables the checks that read the values of secrets, including their files. */
   readonly revealSecrets?: boolean
-  /** What is wrong with the URL of a channel that is written as one; only asked where secrets are revealed. */
+  /** Returns the error in a channel URL, if any. It is only called if `revealSecrets` is set. */
   readonly troubleWithUrl?: (url: Revealable) => string | undefined
-  /** The settings that such a URL stands for; undefined where it stands for none. */
+  /** Returns the settings encoded in a channel URL, or undefined if the URL is invalid. */
   readonly settingsOfUrl?: (url: Revealable) => unknown
 }
 
 export type RiskRule = (configuration: Configuration, surroundings: Surroundings) => readonly Risk[]
 
-/** `a, b and c`, cut short where there are many. */
+/** Joins names as `a, b and c`, and truncates a long list. */
 export function enumerate(names: readonly string[]): string {
   const shown = names.length > 6 ? [...names.slice(0, 5), `${names.length - 5} more`] : names
   return shown.length < 2 ? (shown[0] ?? '') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
-/** Everything that is configured with settings of its own, by the name that people know it by. */
+/** Returns every configured component that has its own settings, with the name to use in messages. */
 export function configured({
   powerDevices,
   images,
@@ -105,7 +105,7 @@ export function configured({
     ...(http.openId === undefined ? [] : [{ name: 'http.openId', settings: http.openId }]),
     ...expectations.map(({ name, ...settings }) => ({ name, settings })),
     ...proxmox.map(({ cluster, auth, ...settings }) => {
-      // As it is called in the file.
+      // Messages must use the key names from the file.
       const given = auth.kind === 'token' ? { token: auth } : { login: auth }
       return { name: `the Proxmox cluster ${cluster}`, settings: { ...settings, ...given } }
     }),

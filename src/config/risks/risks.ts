@@ -67,7 +67,7 @@ const RULES: readonly RiskRule[] = [
   fileWritable,
 ]
 
-/** What is accepted but risky, the gravest kinds first. */
+/** Returns the risks of a valid configuration, with the most serious kinds first. */
 export function risks(configuration: Configuration, surroundings: Surroundings = {}): Risk[] {
   return RULES.flatMap((rule) => rule(configuration, surroundings))
 }

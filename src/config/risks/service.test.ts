@@ -6,7 +6,7 @@ import { environmentPassedOver } from './service.ts'
 
 const environmentTrouble = () => ({ file: '/etc/e', words: 'all of it, since it is in UTF-16' })
 
-it('says what the service does not see of its environment file, and only of the file of the service', () => {
+it('lines that systemd ignores in the environment file are reported only for the configuration of the service', () => {
   const reported = (file: string) => {
     const loaded = loadConfiguration({ file, text: 'mode: dry-run\n', env: {} }, TEST_REGISTRIES)
     return loaded.ok ? environmentPassedOver(loaded.configuration, { environmentTrouble }) : []

@@ -3,12 +3,12 @@ import { SERVICE_FILE, USUAL_STATE_DIRECTORY } from '../locate.ts'
 import { secretsOf } from '../secret.ts'
 import { configured, type Risk, type RiskRule } from './risk.ts'
 
-/** Hidden from the service by its unit (ProtectHome, PrivateTmp). */
+/** The systemd unit hides these directories from the service (ProtectHome, PrivateTmp). */
 const HIDDEN = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
 
 const isWithin = (path: string, folder: string) => path === folder || path.startsWith(folder + sep)
 
-/** Right for a first look as an ordinary user; the service may write in its own directory only. */
+/** Warns about a state directory that works for a trial run but that the service is not allowed to write to. */
 export const stateOutOfReach: RiskRule = ({ file, stateDirectory }) => {
   const isBeside = file !== undefined && isWithin(stateDirectory, resolve(dirname(file)))
   if (!isBeside && !HIDDEN.some((folder) => isWithin(stateDirectory, folder))) return []
@@ -21,7 +21,7 @@ export const stateOutOfReach: RiskRule = ({ file, stateDirectory }) => {
   ]
 }
 
-/** What root or the owner can read, and so passes every check made by hand, while the service is without it. */
+/** Warns about files that the service cannot read. A manual check as root or as the owner would not notice this. */
 export const fileOutOfReach: RiskRule = (configuration, { serviceMayRead }) => {
   const { file } = configuration
   if (file === undefined || resolve(file) !== SERVICE_FILE || serviceMayRead === undefined) return []
@@ -43,7 +43,7 @@ export const fileOutOfReach: RiskRule = (configuration, { serviceMayRead }) => {
   })
 }
 
-/** The check reads it as it looks; systemd does not. */
+/** Warns about lines in the environment file that `config check` accepts but systemd ignores. */
 export const environmentPassedOver: RiskRule = ({ file }, { environmentTrouble }) => {
   const trouble = file !== undefined && resolve(file) === SERVICE_FILE ? environmentTrouble?.() : undefined
   if (trouble === undefined) return []

@@ -1,11 +1,11 @@
 import { formatDuration } from '../values.ts'
 import { enumerate, type RiskRule } from './risk.ts'
 
-/** A switch that restarts or reconverges keeps its hosts unreachable for about this long. */
+/** A network switch that restarts or reconverges makes its hosts unreachable for about this long. */
 const SWITCH_PAUSE_MS = 30_000
-/** Servers with much memory are known to take longer than this before their kernel starts. */
+/** Servers with a lot of memory can take longer than this to start their kernel. */
 const QUICK_BOOT_MS = 120_000
-/** Power supplies keep some boards alive for seconds after the outlet is off. */
+/** Some power supplies keep the board running for several seconds after the outlet is turned off. */
 const SUPPLIES_DRAIN_MS = 5000
 
 export const quickToCut: RiskRule = ({ rounds }) => {

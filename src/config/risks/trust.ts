@@ -19,7 +19,7 @@ export const tlsUnverified: RiskRule = (configuration) => {
   })
 }
 
-/** `tls: { verify: false }` of our own clients, `ssl_insecure` of the fence agents. */
+/** Detects `tls: { verify: false }` and the fence agents' `ssl_insecure` option. */
 function skipsVerification(settings: unknown): boolean {
   if (!isRecord(settings)) return false
   if (listOf(settings.endpoints).some(skipsVerification)) return true
@@ -46,7 +46,9 @@ export const secretMissing: RiskRule = (configuration, { revealSecrets = false }
   )
 }
 
-/** What no header can hold would only be seen as a login that is refused; so would a blank that nobody meant. */
+/**
+ * Warns about invalid characters and stray whitespace in secrets, which would otherwise only show up as a failed login.
+ */
 export const secretOdd: RiskRule = (configuration, { revealSecrets = false }) => {
   if (!revealSecrets) return []
   return configured(configuration).flatMap(({ name, settings }) =>

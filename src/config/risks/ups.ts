@@ -2,7 +2,9 @@ import { comebacksOf } from '../../core/ups/risks.ts'
 import { toPolicy } from '../policy.ts'
 import { enumerate, type RiskRule } from './risk.ts'
 
-/** A UPS alone is only looked at: nobody can know what it powers. */
+/**
+ * Warns if no host is listed under `ups.hosts`. The watchdog cannot guess what a UPS powers, so it only monitors it.
+ */
 export const powerFailureWatched: RiskRule = ({ ups, hosts }) => {
   if (ups === undefined || ups.policy.hosts.length > 0) return []
   const units = ups.units.map(({ name }) => name)
@@ -28,7 +30,10 @@ export const noWayDown: RiskRule = ({ ups }) => {
   ]
 }
 
-/** By the same reckoning as `ups plan`, but for what only Proxmox knows: whether it has a node's hardware address. */
+/**
+ * Warns about hosts that cannot be started after a power failure. It uses the same logic as `ups plan`, but cannot ask
+ * Proxmox for the nodes' MAC addresses.
+ */
 export const noWayBack: RiskRule = (configuration, { ownAddresses }) => {
   const { ups, hosts } = toPolicy(configuration, ownAddresses)
   if (ups === undefined) return []

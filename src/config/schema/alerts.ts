@@ -9,7 +9,7 @@ const DAY_MS = 86_400_000
 const MAX_TIMER_MS = 20 * DAY_MS
 const MAX = 1000
 
-/** Such as `host=~"pve.*"`. */
+/** The schema of a label matcher such as `host=~"pve.*"`. */
 export const matcher = () =>
   z.string().superRefine((text, context) => {
     const parsed = parseMatcher(text)
@@ -83,7 +83,6 @@ const quietHours = section({
   .optional()
   .describe('Hours in which only critical alerts are sent.')
 
-/** How alerts find their way to people. */
 export const alerts = section({
   sender: z
     .string()

@@ -3,12 +3,12 @@ import type { Registries } from '../registry.ts'
 import { duration, entryName, secret } from '../values.ts'
 import { section } from './section.ts'
 
-/** The channel that is written as one URL; which integration that is, its scheme says. */
+/** The type of a channel that is given as a single URL. The URL's scheme selects the integration. */
 export const URL_CHANNEL = 'url'
 
 const HOUR_MS = 3_600_000
 
-/** What every channel has, whatever its type. */
+/** The keys that all channel types have. */
 const ownKeys = () => ({
   name: entryName().describe('Name of the channel, by which receivers refer to it.'),
   local: z
@@ -28,10 +28,10 @@ const ownKeys = () => ({
     .describe('How many messages the service lets through. Default: what it documents.'),
 })
 
-/** Of a channel of the type `url`, the URL names the integration once it is revealed. */
+/** A parsed channel. For the type `url`, the integration is only known once the secret URL has been read. */
 export type ParsedChannel = Readonly<z.output<z.ZodObject<ReturnType<typeof ownKeys>>> & { type: string }>
 
-/** A way to notify a person: the keys of every channel and those of its type. */
+/** Returns the schema of a channel, which combines the common keys with those of each type. */
 export function channel(channels: Registries['channels']) {
   const variants = Object.values(channels).map((declaration) => {
     for (const key of ['name', 'type', 'local', 'rate']) {

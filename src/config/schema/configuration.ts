@@ -18,7 +18,7 @@ import { ups } from './ups.ts'
 
 const MAX_ENTRIES = 20_000
 
-/** The whole file, composed of the program's own sections and of what the probes and drivers bring. */
+/** Returns the schema of the whole file, including the settings of the registered probes and drivers. */
 export function configurationSchema(registries: Registries) {
   return section({
     mode,

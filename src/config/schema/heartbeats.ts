@@ -8,7 +8,7 @@ import { section } from './section.ts'
 const DAY_MS = 86_400_000
 const MAX = 256
 
-/** Somebody outside who gets a regular heartbeat, and notices when it stops. */
+/** Returns the schema of an external service that receives heartbeats and raises an alarm when they stop. */
 export function heartbeat(heartbeats: Registries['heartbeats']) {
   const variants = Object.values(heartbeats).map((declaration) => {
     for (const key of ['name', 'type', 'every']) {
@@ -45,7 +45,7 @@ const expectation = section({
   token: secret('token').optional().describe('Bearer token of this sender. Default: that of `hooks`.'),
 })
 
-/** The outside dead man's switch. */
+/** Returns the schema of the dead man's switch, which monitors another site from outside. */
 export function deadman(probes: Registries['probes']) {
   return section({
     expect: z

@@ -5,7 +5,7 @@ import { section } from './section.ts'
 
 const MEBIBYTE = 1024 * 1024
 
-/** Alerts of others come in here. */
+/** The webhooks that receive alerts from other systems. */
 export const hooks = section({
   token: secret('token').optional().describe('Bearer token that callers must show (`Authorization: Bearer ...`).'),
   username: z.string().min(1).optional().describe('For callers that know only basic authentication.'),

@@ -12,7 +12,7 @@ const load = (http: string) =>
 const TLS = 'tls: { certificateFile: c.pem, keyFile: /k.pem }'
 const CLIENT = 'clientId: w, clientSecret: { env: S }, viewers: ["*"]'
 
-it('the base address loses its last slash, and certificate files are found beside the configuration', () => {
+it('http.url loses its trailing slash, and certificate paths are relative to the configuration file', () => {
   const http = { url: 'https://example.org/w', tls: { certificateFile: '/etc/w/c.pem', keyFile: '/k.pem' } }
   expect(load(`url: "HTTPS://Example.org/w/", ${TLS}`)).toMatchObject({ configuration: { http } })
 })

@@ -10,14 +10,14 @@ function refused(text: string, env = {}): string {
 
 const WORDS = ['constructor', 'toString', 'valueOf', 'hasOwnProperty']
 
-test.each(WORDS)('no host, device, cluster or reference is called %s: rows are looked up by name', (word) => {
+test.each(WORDS)('a host, device, cluster or reference may not be called %s', (word) => {
   expect(refused(`hosts: [{ name: ${word}, address: 10.0.0.1 }]`)).toContain('choose another')
   expect(refused(`hosts: [{ name: pve1, address: 10.0.0.1, cluster: ${word} }]`)).toContain('choose another')
   expect(refused(`references: [{ name: ${word}, address: 10.0.0.1 }]`)).toContain('choose another')
   expect(refused(`${STRIP.replace(/name: [\w-]+/, `name: ${word}`)}`)).toContain('choose another')
 })
 
-test('nor is an outlet, not even by a name that no entry could have', () => {
+test('an outlet may not be named after a property of Object.prototype', () => {
   const outlet = (name: string) =>
     refused(`hosts: [{ name: a, address: 10.0.0.1, power: [{ device: strip, outlet: ${name} }] }]`)
   expect(outlet('__proto__')).toContain('choose another')

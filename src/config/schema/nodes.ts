@@ -4,10 +4,12 @@ import { duration, entryName, isNetworkAddress, networkAddress } from '../values
 import { section } from './section.ts'
 
 const MINUTE_MS = 60_000
-/** Each is a process on the node, in every attempt. */
+/** The number of targets is limited because each one starts a process on the node in every attempt. */
 const MAX_GATE_TARGETS = 32
 
-/** The node keeps these in a list separated by spaces, and logs them. */
+/**
+ * The node stores these URLs in a space-separated list and logs them, so they may not contain spaces or credentials.
+ */
 const isPlainUrl = (text: string) => /^https?:\/\/[!-?A-~]+$/.test(text) && URL.canParse(text)
 
 function isHostAndPort(text: string): boolean {

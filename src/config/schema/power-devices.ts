@@ -6,7 +6,7 @@ import { section } from './section.ts'
 export const DEFAULT_MAX_WATTS = 150
 const MAX_OUTLETS = 256
 
-/** An outlet by number or by the device's own name for it; text in the program. */
+/** The schema of an outlet, given by number or by the device's name for it. The parsed value is always a string. */
 export const outletNumber = () =>
   z
     .union([
@@ -35,7 +35,7 @@ const outlet = section({
     .describe('Drawing more watts than this for long raises an alert.'),
 })
 
-/** What every device has, whatever its driver. */
+/** The keys that all power devices have. */
 const ownKeys = {
   name: entryName().describe('Name of the device, by which hosts refer to it.'),
   outlets: z
@@ -47,11 +47,11 @@ const ownKeys = {
 
 export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof ownKeys>> & { driver: string }>
 
-/** One device: the keys of every device and those of its driver. */
+/** Returns the schema of a power device, which combines the common keys with those of each driver. */
 export function powerDevice(drivers: Registries['drivers']) {
   const variants = Object.values(drivers).map((declaration) => {
     for (const key of ['name', 'driver', 'outlets']) {
-      // A driver that took one of these would silently hide it from the rest of the program.
+      // A driver that declared one of these keys would silently shadow the common one.
       if (key in declaration.schema.shape) throw new TypeError(`driver ${declaration.driver} declares the key ${key}`)
     }
     const driver = z.literal(declaration.driver).describe('Which driver speaks to the device.')

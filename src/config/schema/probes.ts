@@ -6,11 +6,11 @@ export type ProbeEntry = string | Readonly<Record<string, Record<string, unknown
 
 const MAX_PROBES = 16
 
-/** A probe as it is configured: the name of its kind, or a map of that name to its settings. */
+/** Returns the schema of one probe, which is either the name of a kind or a map from that name to its settings. */
 function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
   const kinds = Object.keys(probes)
   const byName = z.enum(kinds).superRefine((kind, context) => {
-    // The bare name stands for the defaults; a kind that cannot do without settings says so here.
+    // A bare name uses the defaults, so it is an error if the kind has required settings.
     const parsed = (probes[kind] as Registries['probes'][string]).schema.safeParse({}, { error: sentenceOf })
     const issue = parsed.error?.issues[0]
     if (issue === undefined) return
@@ -24,14 +24,14 @@ function probeEntry(probes: Registries['probes']): z.ZodType<ProbeEntry> {
     .strictObject(shape)
     .refine((entry) => Object.keys(entry).length === 1, {
       error: 'one probe kind is expected in each entry of the list',
-      // An unknown kind is reported as such, not as the lack of one.
+      // This avoids a second error for an entry whose kind was already reported as unknown.
       when: ({ issues }) => issues.length === 0,
     })
     .meta({ minProperties: 1, maxProperties: 1 })
   return z.union([byName, withSettings]) as unknown as z.ZodType<ProbeEntry>
 }
 
-/** The probes of a host or reference. `fallback` is what counts where none are given. */
+/** Returns the schema of the probes of a host or reference. `fallback` is the default list. */
 export function probeList(probes: Registries['probes'], fallback: readonly string[]) {
   return z
     .array(probeEntry(probes))

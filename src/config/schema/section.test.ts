@@ -5,12 +5,12 @@ import { section } from './section.ts'
 
 const schema = section({ waitMs: duration(1000).prefault('5s'), goOn: z.boolean().optional() }, { goOn: 'continue' })
 
-it('a section reads keys and gives fields, with defaults and without what was left out', () => {
+it('a section maps keys to fields, applies defaults and omits absent values', () => {
   expect(schema.parse({ wait: '1m', continue: false })).toStrictEqual({ waitMs: 60_000, goOn: false })
   expect(schema.prefault({}).parse(undefined)).toStrictEqual({ waitMs: 5000 })
 })
 
-it('a section does not take the name of a field for a key', () => {
+it('a section does not accept a field name as a key', () => {
   expect(schema.safeParse({ waitMs: '1m' }).error?.issues).toMatchObject([{ keys: ['waitMs'] }])
 })
 

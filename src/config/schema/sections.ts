@@ -6,7 +6,7 @@ import { section } from './section.ts'
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
-/** The longest that a timer of the platform can run is 24.8 days: settings that become timers stay below. */
+/** Node's timers can run for at most 24.8 days, so settings that become timers must stay below that. */
 const MAX_TIMER_MS = 20 * DAY_MS
 
 export const mode = z

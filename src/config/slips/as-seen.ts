@@ -1,20 +1,22 @@
-/** Marks of byte order and direction, soft hyphens, places to break a line: all but the joiners within letters. */
+/**
+ * Matches invisible characters such as byte order marks, direction marks and soft hyphens, but not zero-width joiners.
+ */
 const UNSEEN = /(?![\u200c\u200d])\p{Cf}/gu
 const BLANKS = /(?! )\p{Zs}/gu
 const HYPHENS = /[\u2010\u2011]/g
-/** An en dash or a minus where a list has its `-`: what a text editor makes of one. */
+/** Matches an en dash or minus sign that a word processor substituted for the `-` of a list entry. */
 const LIST_DASHES = /^( *)[\u2012-\u2015\u2212](?= )/gm
-/** `mode: act`, `hosts:` and `- name: pve1`. */
+/** Matches a line of YAML such as `mode: act`, `hosts:` or `- name: pve1`. */
 const SETTING = /^\s*(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)|^\s*- /
 const FENCE = /^\s*(?:```|~~~)[\w-]*\s*$/
 
 /**
- * A text as it looks on the screen: copied from a web page, a chat or a word processor it holds blanks that are none to
- * YAML, characters that nobody sees, line ends of old systems, and the fence that it stood in. Lines keep their numbers.
+ * Normalizes text pasted from a web page, chat or word processor. It replaces unusual spaces and line endings, and
+ * removes invisible characters and code fences. Line numbers are preserved.
  */
 export function asSeen(text: string): string {
   const plain = text
-    // UTF-16 without its mark, taken for UTF-8.
+    // NUL bytes come from UTF-16 without a byte order mark that was decoded as UTF-8.
     .replaceAll('\0', '')
     .replaceAll(/\r\n?|[\u0085\u2028\u2029]/g, '\n')
     .replaceAll(UNSEEN, '')
@@ -24,7 +26,7 @@ export function asSeen(text: string): string {
   return withoutFence(plain)
 }
 
-/** With what people say before and after it, as long as that is not a setting. */
+/** Removes a code fence and the prose around it, unless that prose looks like a setting. */
 function withoutFence(text: string): string {
   const lines = text.split('\n')
   const fences = lines.flatMap((line, index) => (FENCE.test(line) ? [index] : []))
@@ -40,8 +42,8 @@ const QUOTED = /^(?:["“”„‟«»]([^"“”„‟«»]*)["“”„‟«»
 const DASHES = /[\u2012-\u2015\u2212]/g
 
 /**
- * A keyword, a name or an address as it was meant: without blanks and quotes of a word processor around it, its dashes and
- * letters those of a keyboard. Not for text that people read.
+ * Normalizes a keyword, name or address. It strips surrounding spaces and quotes, and converts typographic dashes and
+ * full-width letters to ASCII. Do not use it for free text.
  */
 export function plainWord(text: string): string {
   const plain = text
@@ -51,6 +53,6 @@ export function plainWord(text: string): string {
     .trim()
   const [, double, single] = QUOTED.exec(plain) ?? []
   const word = (double ?? single ?? plain).trim()
-  // Between words a dash is a dash.
+  // Dashes are kept in text that has several words.
   return /\s/.test(word) ? word : word.replaceAll(DASHES, '-')
 }

@@ -1,7 +1,7 @@
-/** One line written otherwise, and what was wrong with it. */
+/** A replacement for one line, with a description of the mistake that it fixes. */
 export type Edit = { readonly index: number; readonly line: string; readonly words: string }
 
-/** What is said of a line of backticks around a text. */
+/** The message for a leftover Markdown code fence. */
 export const FENCE_WORDS = 'this line is the code fence of a web page or a chat; delete it'
 
 export const DASH_WORDS = 'a dash is missing: it begins each entry of a list'
@@ -9,10 +9,7 @@ export const CLOSING_WORDS = 'the quotes and brackets do not close each other'
 const KEY = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
 const BRACKETS = { '[': ']', '{': '}' } as const
 
-/**
- * The ways in which the line at `index` may have been meant: each fixes one slip of those who seldom write YAML. The
- * likelier ones come first.
- */
+/** Returns candidate corrections for the line at `index`, most likely first. Each fixes one common YAML mistake. */
 export function editsOf(lines: readonly string[], index: number): Edit[] {
   const line = lines[index] ?? ''
   const [, margin = '', rest = ''] = /^([ \t]*)(.*)$/.exec(line) ?? []
@@ -26,7 +23,7 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   const words = margin.includes('\t')
     ? 'a tab is used to indent, and YAML takes spaces only'
     : 'the line is not indented like those that it belongs to'
-  // A section with nothing in it says nothing, and so would be right anywhere.
+  // An empty section would be accepted at any indentation, so moving it proves nothing.
   const isEmpty = /:$/.test(rest) && !lines[index + 1]?.startsWith(`${margin} `)
   for (const width of isEmpty ? [] : margins(lines, index)) put(' '.repeat(width) + rest, words)
   for (const width of dashMargins(lines, index, margin)) {
@@ -51,7 +48,7 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   return edits
 }
 
-/** `name:pve1` and `-name: pve1`. */
+/** Inserts the missing space in `name:pve1` and `-name: pve1`. */
 function spaced(rest: string): string[] {
   const afterDash = rest.replace(/^-(?=[\w"'{[])/, '- ')
   const afterColon = (text: string) => text.replace(/^((?:- +)*[A-Za-z]\w*):(?=[^\s/])/, '$1: ')
@@ -59,7 +56,7 @@ function spaced(rest: string): string[] {
   return [afterDash, afterColon(rest), afterColon(afterDash), within]
 }
 
-/** Where the lines around it begin, and what follows their dashes: nearest first. */
+/** Returns the indentations of the nearby lines, before and after their dashes, nearest first. */
 function margins(lines: readonly string[], index: number): number[] {
   const around = [...written(lines, index, -1), ...written(lines, index, 1).slice(0, 2)]
   const found = around.flatMap((line) => {
@@ -68,12 +65,12 @@ function margins(lines: readonly string[], index: number): number[] {
   })
   const above = written(lines, index, -1)[0] ?? ''
   const deeper = /:\s*(?:#.*)?$/.test(above) ? [(/^ */.exec(above)?.[0].length ?? 0) + 2] : []
-  // Sections begin at the edge.
+  // Top-level sections are not indented.
   const edge = /^\w+:/.test((lines[index] as string).trim()) ? [0] : []
   return [...new Set([...deeper, ...found, ...edge])]
 }
 
-/** The nearest lines with something in them, in one direction. */
+/** Returns the nearest lines in one direction that are neither blank nor comments. */
 function written(lines: readonly string[], index: number, step: 1 | -1): string[] {
   const found: string[] = []
   for (let at = index + step; at >= 0 && at < lines.length && found.length < 6; at += step) {
@@ -90,7 +87,7 @@ function dashMargins(lines: readonly string[], index: number, margin: string): n
   return [...new Set([...(margin.length >= 2 ? [margin.length - 2] : []), ...dashes.slice(0, 2)])]
 }
 
-/** `mode = act`, `mode act` and a `hosts` alone on its line. */
+/** Inserts the missing colon in `mode = act`, `mode act` or a lone `hosts`. */
 function withColon(rest: string): string {
   return rest
     .replace(/^((?:- +)*[A-Za-z]\w*)\s*[=\uff1a]\s*(?=\S)/, '$1: ')
@@ -98,7 +95,7 @@ function withColon(rest: string): string {
     .replace(/^([A-Za-z]\w*)$/, '$1:')
 }
 
-/** The same with the quote closed that was left open, and each bracket by its own kind. */
+/** Returns the line with its open quote closed and its brackets matched. */
 export function balanced(line: string): string {
   const [, code = '', comment = ''] = /^(.*?)(\s+#.*|\s*)$/.exec(line) ?? []
   let open = ''
@@ -122,17 +119,17 @@ export function balanced(line: string): string {
   }
   const ends = /\{ /.test(text) && !/\s$/.test(text) ? open.replaceAll('}', ' }') : open
   if (quote === '' || open === '') return text + quote + ends + comment
-  // Within brackets a quoted word rarely holds what would end it there.
+  // Inside brackets, the quote most likely ends before the next comma or closing bracket.
   const rest = text.slice(quotedAt).replace(/(?=[,\]}])|$/, quote)
   return balanced(text.slice(0, quotedAt) + rest + comment)
 }
 
-/** `http: port: 8000`. */
+/** Turns `http: port: 8000` into `http: { port: 8000 }`. */
 function inBraces(rest: string): string {
   return rest.replace(/^((?:- +)*[A-Za-z]\w*:) +([A-Za-z]\w*: +\S.*?)\s*$/, '$1 { $2 }')
 }
 
-/** The value of a plain line in quotes: it holds `: `, or begins with a character that means something. */
+/** Quotes the value on a line. This fixes values that contain `: ` or begin with a special character. */
 function quoted(rest: string): string {
   const [, key, value] = /^((?:- +)*["']?[\w.-]+["']?\s*:\s+)(\S.*?)\s*$/.exec(rest) ?? []
   if (key === undefined || value === undefined) return rest

@@ -8,13 +8,13 @@ import { fixHabits } from './habits.ts'
 export type Explaining = {
   readonly file: string
   readonly judge: Judge
-  /** Keys whose values may be repeated in a message, where nothing else says that they are secret. */
+  /** The keys whose values may be quoted in a message, unless their names suggest a secret. */
   readonly knownKeys: ReadonlySet<string>
 }
 
 /**
- * What is wrong with a text, as the lines to write: one problem for each slip, and after those what is wrong beside them.
- * Where no slip is found, the first thing that keeps it from being YAML: the others mostly follow from it.
+ * Returns one problem with a corrected line for each typing mistake, followed by the remaining problems. If the text
+ * cannot be repaired, it reports only the first syntax error, because the others usually follow from it.
  */
 export function explainSlips(text: string, { file, judge, knownKeys }: Explaining): readonly Problem[] {
   const merge = mergeLeftIn(text)
@@ -33,7 +33,7 @@ export function explainSlips(text: string, { file, judge, knownKeys }: Explainin
 const MERGE_WORDS =
   'two versions of the file meet here that git could not merge; keep one of them, and delete the lines of <<<, === and >>>'
 
-/** The line where git left both versions. */
+/** Returns the line number of an unresolved Git merge conflict, if there is one. */
 function mergeLeftIn(text: string): number | undefined {
   const lines = text.split('\n')
   const index = lines.findIndex((line) => /^<{7}(?: |$)/.test(line))
@@ -54,7 +54,7 @@ function slipProblem({ index, line, words }: Edit, text: string, file: string, k
 const UNSEEN_WORDS =
   'this line holds blanks or characters that no keyboard has, as web pages and word processors put them into a text'
 
-/** The first line that looks right and is not: for a reader that takes a text as it is written. */
+/** Reports the first line with invisible or look-alike characters. It is for callers that do not normalize the text. */
 export function unseenProblem(text: string, file: string, knownKeys: ReadonlySet<string>): Problem | undefined {
   const seen = asSeen(text).split('\n')
   const index = text.split(/\r\n?|\n/).findIndex((line, at) => line !== seen[at])
@@ -65,14 +65,14 @@ export function unseenProblem(text: string, file: string, knownKeys: ReadonlySet
 
 const MAX_SHOWN = 120
 const KEY = /(?<=^|[\s{,])["']?([\w.-]+)["']?\s*:(?=\s|$)/g
-/** Addresses of channels hold their secret. */
+/** The values of these keys are channel addresses, which contain a secret. */
 const SECRET_ADDRESS = /^(?:url|webhook|topic)$/
-/** What is called a secret within a value may be a line that lost its end. */
+/** A value that contains one of these words may have swallowed the next line, and with it a secret. */
 const SECRET_WORD = /pass|secret|token|credential|community/i
 
 /**
- * A line of a file as a message may repeat it: with the values of keys that are known to hold no secret. From anything
- * else on there are dots, since a slip may have torn a password from its key.
+ * Redacts a line for use in a message. It keeps the values of keys that are known not to be secret and replaces the
+ * rest with dots, since a typo may have separated a password from its key.
  */
 function shownLine(line: string, known: ReadonlySet<string>): string {
   const code = line.replace(/\s+#.*$/, '').trimEnd()

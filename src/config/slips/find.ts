@@ -2,9 +2,9 @@ import type { Problem } from '../problem.ts'
 import { NOT_YAML } from '../yaml/sentences.ts'
 import { balanced, CLOSING_WORDS, type Edit, editsOf } from './edits.ts'
 
-/** What a text comes to. `readable`: it can be understood, so that there is something to look at. */
+/** The result of checking a text. `readable` is true if the text could be parsed into a document. */
 export type Judged = { readonly readable: boolean; readonly problems: readonly Problem[] }
-/** `parse`: only whether it is YAML, and where it stops to be. `load`: all that is wrong with it. */
+/** Checks a text. `parse` reports only YAML syntax errors, and `load` reports all problems. */
 export type Judge = { parse(text: string): Judged; load(text: string): Judged }
 
 export type Fixed = { readonly edits: readonly Edit[]; readonly judged: Judged }
@@ -13,13 +13,13 @@ type Step = { readonly edit: Edit; readonly lines: readonly string[]; readonly j
 const MAX_SLIPS = 6
 const LINES_BEFORE = 20
 const LINES_AFTER = 3
-/** Characters that may be read in search of a better text: a fraction of a second on a small machine. */
+/** The search parses at most this many characters, which takes a fraction of a second on a small machine. */
 const MAX_READ = 150_000
 type Budget = { left: number }
 
 /**
- * Looks for the lines that, written otherwise, make a file what its writer meant: what YAML says of a missing dash helps
- * nobody. An edit counts only where it takes problems away and brings none; a text that stays broken has none.
+ * Searches for line edits that repair the file, because the YAML parser's own errors rarely help. An edit is accepted
+ * only if it removes problems and adds none. No edits are returned if the text remains invalid YAML.
  */
 export function fixSlips(text: string, judge: Judge): Fixed {
   const first = judge.load(text)
@@ -37,7 +37,7 @@ export function fixSlips(text: string, judge: Judge): Fixed {
   return isYaml(judged) ? { edits, judged } : { edits: [], judged: first }
 }
 
-/** The edit after which its part of the file is YAML, and least is wrong with the whole. */
+/** Returns the edit that makes its section valid YAML and leaves the fewest problems in the file. */
 function readable(lines: readonly string[], judged: Judged, judge: Judge, budget: Budget): Step | undefined {
   const brokenAt = firstLine(judged)
   let best: Step | undefined
@@ -47,14 +47,14 @@ function readable(lines: readonly string[], judged: Judged, judge: Judge, budget
     const [from, to] = sectionAt(edited, edit.index)
     const section = edited.slice(from, to).join('\n')
     if (!spend(budget, section.length)) break
-    // Cheaper than the whole, and most edits fix nothing.
+    // Parsing one section is cheaper than loading the file, and most edits fix nothing.
     const part = judge.parse(section)
     if (!part.readable && from + firstLine(part) <= Math.max(brokenAt, edit.index + 1)) continue
     const changed = edited.join('\n')
     if (!spend(budget, 2 * changed.length)) break
     const now = judge.load(changed)
     const isFurther = isYaml(now) || firstLine(now) > Math.max(brokenAt, edit.index + 1)
-    // It is YAML then, and still not what belongs there.
+    // An edit is rejected if the line now parses but still has a problem.
     if (!isFurther || now.problems.some(({ line }) => line === edit.index + 1)) continue
     if (best === undefined || weight(now) < weight(best.judged)) best = { edit, lines: edited, judged: now }
     if (now.problems.length === 0) break
@@ -62,7 +62,10 @@ function readable(lines: readonly string[], judged: Judged, judge: Judge, budget
   return best
 }
 
-/** A quote or bracket that is left open breaks the file far below; of anything else the parser stumbles near by. */
+/**
+ * Yields candidate edits. An unclosed quote or bracket causes an error far below it, while other mistakes are close to
+ * the error.
+ */
 function* likelyEdits(lines: readonly string[], brokenAt: number): Generator<Edit> {
   for (const [index, line] of lines.slice(0, brokenAt + 1).entries()) {
     const closed = balanced(line)
@@ -74,11 +77,13 @@ function* likelyEdits(lines: readonly string[], brokenAt: number): Generator<Edi
   for (const index of new Set(order)) if (index >= 0) yield* editsOf(lines, index)
 }
 
-/** What is said where a line stands at the wrong place, or ran into its neighbour; a bad value alone is none of that. */
+/** Matches the messages caused by a misplaced or merged line, as opposed to a bad value. */
 const MISPLACED = /is not a known key|is given twice|is required|a (?:list|map)\b/
 const MAX_PLACES = 8
 
-/** It is YAML, and not what was meant: a list without its dash is a map. */
+/**
+ * Looks for an edit to a file that is valid YAML but has the wrong structure, such as a list entry without its dash.
+ */
 function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budget: Budget): Step | undefined {
   const before = new Set(judged.problems.map(keyOf))
   const misplaced = judged.problems.filter(({ message, value = '', suggestion, instead }) => {
@@ -93,7 +98,7 @@ function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budg
       if (!spend(budget, 2 * changed.length)) return undefined
       const now = judge.load(changed)
       const isBetter = now.problems.length < before.size && now.problems.every((one) => before.has(keyOf(one)))
-      // What is wrong further up may keep the rest of its section from being looked at.
+      // An earlier error in the section may stop the rest from being validated, so the whole section must be clean.
       const [from, to] = sectionAt(edited, index)
       const isHealthy = !now.problems.some(({ line = 0 }) => line > from && line <= to)
       if (now.readable && isBetter && isHealthy) return { edit, lines: edited, judged: now }
@@ -102,7 +107,7 @@ function rearranged(lines: readonly string[], judged: Judged, judge: Judge, budg
   return undefined
 }
 
-/** The indexes of the first line of a section of the file, and of the one after its last. */
+/** Returns the start (inclusive) and end (exclusive) of the top-level section that contains the line. */
 function sectionAt(lines: readonly string[], index: number): [number, number] {
   const begins = (line: string) => /^[^\s#-]/.test(line)
   const from = lines.findLastIndex((line, at) => at <= index && begins(line))
@@ -110,7 +115,7 @@ function sectionAt(lines: readonly string[], index: number): [number, number] {
   return [Math.max(from, 0), to < 0 ? lines.length : to]
 }
 
-/** Whether a text that was YAML already has lost some of its problems, and got none instead. */
+/** Reports whether a text improved. If it was already valid YAML, it must not have gained any new problem. */
 export function isOnlyBetter(now: Judged, before: Judged): boolean {
   const known = new Set(before.problems.map(keyOf))
   return weight(now) < weight(before) && (!isYaml(before) || now.problems.every((one) => known.has(keyOf(one))))
@@ -118,7 +123,7 @@ export function isOnlyBetter(now: Judged, before: Judged): boolean {
 
 const isYaml = ({ problems }: Judged) => !problems.some(({ message }) => message.startsWith(NOT_YAML))
 const firstLine = ({ problems }: Judged) => Math.min(...problems.map(({ line }) => line ?? 1))
-/** How bad it is. Of a text that is not YAML yet nobody knows what else is wrong. */
+/** Scores a result, lower being better. Invalid YAML scores worst, because its other problems are still unknown. */
 const weight = (judged: Judged) => judged.problems.length + (isYaml(judged) ? 0 : 1000 - firstLine(judged) / 1000)
 const keyOf = ({ line, message }: Problem) => `${line} ${message}`
 

@@ -1,10 +1,10 @@
 import { DASH_WORDS, type Edit } from './edits.ts'
 import { isOnlyBetter, type Judge, type Judged } from './find.ts'
 
-/** What somebody does throughout a text who comes from another format, or copied it from a screen. */
+/** A mistake that recurs throughout a file, caused by habits from another format or by copying from a screen. */
 type Habit = { readonly words: string; readonly without: (lines: readonly string[]) => readonly string[] }
 
-/** The first line of it, and how many there are beside it. */
+/** The fix for the first affected line. `more` counts the other affected lines. */
 export type FixedHabit = Edit & { readonly more: number }
 
 const eachLine = (pattern: RegExp, instead: string) => (lines: readonly string[]) =>
@@ -25,7 +25,7 @@ const HABITS: readonly Habit[] = [
   { words: 'the settings of an entry go under its first one, not under the dash', without: withoutShallowKeys },
 ]
 
-/** What has to be undone in many lines at once, before any of them can be right. Lines keep their numbers. */
+/** Fixes the mistakes that must be corrected in many lines at once. Line numbers are preserved. */
 export function fixHabits(
   text: string,
   judge: Judge,
@@ -50,14 +50,14 @@ export function fixHabits(
 
 const isWritten = (line: string) => line.trim() !== ''
 
-/** `12 hosts:`, as an editor, `cat -n` and `grep -n` show it. */
+/** Removes line numbers copied from an editor, `cat -n` or `grep -n`. */
 function withoutNumbers(lines: readonly string[]): readonly string[] {
   const numbers = lines.filter(isWritten).map((line) => Number(/^\s*(\d+)(?=[\s:|]|$)/.exec(line)?.[1]))
   const areCounted = numbers.every((number, index) => index === 0 || number > (numbers[index - 1] as number))
   return areCounted && numbers.length > 1 ? lines.map((line) => line.replace(/^\s*\d+(?:[\s:|]|$)/, '')) : lines
 }
 
-/** `> hosts:` of a mail, and `+hosts:` of a comparison. */
+/** Removes a prefix from every line, such as `>` from a quoted mail or `+` from a diff. */
 function withoutPrefix(lines: readonly string[]): readonly string[] {
   const sign = /^[>+|]/.exec(lines.find(isWritten) ?? '')?.[0]
   if (sign === undefined || !lines.filter(isWritten).every((line) => line.startsWith(sign))) return lines
@@ -65,7 +65,7 @@ function withoutPrefix(lines: readonly string[]): readonly string[] {
   return lines.map((line) => line.slice(isSpaced ? 2 : 1))
 }
 
-/** `cat > FILE <<EOF` with its end, and the line after a prompt. */
+/** Removes pasted shell commands, such as `cat > FILE <<EOF` with its terminator or a command after a prompt. */
 function withoutShell(lines: readonly string[]): readonly string[] {
   const end = lines.flatMap((line) => /<<-?\s*["']?(\w+)/.exec(line)?.[1] ?? [])[0]
   return lines.map((line) =>
@@ -95,7 +95,9 @@ function withoutTabs(lines: readonly string[]): readonly string[] {
   return lines.map((line) => line.replace(/^\t+/, (tabs) => '  '.repeat(tabs.length)).replace(/^(\s*-)\t+/, '$1 '))
 }
 
-/** `- name: pve1` with its `address` below the dash: one step too far to the left, and all that is under it. */
+/**
+ * Indents keys that are aligned with the dash of their list entry instead of its first key, along with their children.
+ */
 function withoutShallowKeys(lines: readonly string[]): readonly string[] {
   let dashAt = 0
   let isShifted = false

@@ -7,7 +7,8 @@ import { toPolicy } from '../policy.ts'
 import { configurationSchema } from '../schema/configuration.ts'
 import { TEST_REGISTRIES } from './registries.ts'
 
-// What the schema gives where nothing is written. Tests spread these and name only what differs, so a new key breaks none.
+// A minimal file from which the defaults are derived. Tests override only the defaults they need, so new keys do not
+// break them.
 
 const written = {
   hosts: [{ name: 'pve1', address: '192.0.2.1' }],

@@ -5,7 +5,7 @@ import { duration, networkAddress, port, secret } from '../values.ts'
 const create = () => Promise.reject(new Error('reading a configuration creates nothing'))
 const CHANNEL = { rate: { burst: 1, refillMs: 1000 }, schemes: [], create }
 
-/** A small registry, so that the configuration is tested without any adapter. Its shapes are those of real ones. */
+/** A small registry for testing the configuration without adapters. Its schemas resemble those of the real drivers. */
 export const TEST_REGISTRIES: Registries = {
   probes: {
     icmp: {
@@ -78,5 +78,5 @@ export const TEST_REGISTRIES: Registries = {
   },
 }
 
-/** A section with one strip, for files that need one. */
+/** A `powerDevices` section with one strip, for tests that need a device. */
 export const STRIP = 'powerDevices: [{ name: strip, driver: kasa, address: 10.0.0.5 }]\n'

@@ -7,7 +7,7 @@ const read = (text: string) => readDocument(text, 'f.yaml')
 const messages = (text: string) => read(text).problems.map(({ message }) => message)
 
 describe('readDocument', () => {
-  it('knows where keys and values stand, through lists, flow maps, aliases and merges', () => {
+  it('readDocument finds the positions of keys and values in lists, flow maps, aliases and merges', () => {
     const { document } = read('a: &x\n  b: [1, { c: 2 }]\nd: *x\ne:\n  <<: *x\n  f: 3\n')
     expect(document?.data).toEqual({ a: { b: [1, { c: 2 }] }, d: { b: [1, { c: 2 }] }, e: { b: [1, { c: 2 }], f: 3 } })
     expect(document?.position(['a', 'b', 1, 'c'])).toEqual({ line: 2, column: 15 })
@@ -17,19 +17,19 @@ describe('readDocument', () => {
     expect(document?.position(['e', 'f'])).toEqual({ line: 6, column: 6 })
   })
 
-  it('places what is missing at the key of what should hold it', () => {
+  it('readDocument reports a missing value at the key of its parent', () => {
     const { document } = read('rounds:\n  interval: 30s\n')
     expect(document?.position(['rounds', 'failureThreshold'])).toEqual({ line: 1, column: 1 })
     expect(document?.position(['http', 'port'])).toEqual({ line: 1, column: 1 })
   })
 
-  it('takes CRLF line ends and a byte order mark', () => {
+  it('readDocument accepts CRLF line endings and a byte order mark', () => {
     const { document } = read('\uFEFFmode: act\r\nhttp:\r\n  port: 8000\r\n')
     expect(document?.data).toEqual({ mode: 'act', http: { port: 8000 } })
     expect(document?.position(['http', 'port'])).toEqual({ line: 3, column: 9 })
   })
 
-  it('names the limit that a file goes beyond, and the place', () => {
+  it('readDocument names the limit that a file exceeds, and the position', () => {
     expect(messages(`a: ${'x'.repeat(MAX_FILE_BYTES)}`)).toEqual([
       'the file is too large (16.0 MiB): a configuration has at most 16 MiB',
     ])
@@ -40,14 +40,14 @@ describe('readDocument', () => {
     expect(messages(`a: ${'['.repeat(40)}${']'.repeat(40)}`)).toEqual([deep])
   })
 
-  it('is not blown up by aliases of aliases, nor by merging one map again and again', () => {
+  it('readDocument limits the expansion of nested aliases and repeated merges', () => {
     const levels = Array.from({ length: 12 }, (_, i) => `l${i + 1}: &l${i + 1} [${Array(9).fill(`*l${i}`).join(', ')}]`)
     expect(messages(`l0: &l0 [x, x, x, x]\n${levels.join('\n')}\n`)).toEqual([TOO_MANY])
     const keys = Array.from({ length: 5_000 }, (_, i) => `k${i}: 1`)
     expect(messages(`a: &a {${keys}}\nb:\n  <<: [${'*a,'.repeat(5_000)}]\n`)).toEqual([TOO_MANY])
   })
 
-  it('compares a key with those of its own map, and not one by one', () => {
+  it('readDocument finds duplicate keys within each map without comparing all pairs', () => {
     const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}: 1\n`)
     expect(messages(keys.join(''))).toEqual([])
     expect(read(`${keys.join('')}k7: 2\na: { b: 1, c: { b: 1 }, 'b': 2 }\n`).problems).toMatchObject([
@@ -56,7 +56,7 @@ describe('readDocument', () => {
     ])
   })
 
-  it('reports the first slips of a text of nothing else, and how many follow', () => {
+  it('readDocument reports the first few of many syntax errors, and counts the rest', () => {
     const shown = (text: string) => read(text).problems.map(({ line, message }) => [line, message])
     const slips = shown('- a: b: c\n'.repeat(300))
     expect(slips).toHaveLength(9)
@@ -68,18 +68,18 @@ describe('readDocument', () => {
     expect(shown(`a: [${'*x,'.repeat(5_000)}]`)).toHaveLength(9)
   })
 
-  it('keeps hostile keys as plain data', () => {
+  it('readDocument keeps keys such as __proto__ as plain data', () => {
     const data = read('__proto__: { polluted: true }\nconstructor: 1\n').document?.data
     expect(Object.keys(data as object)).toEqual(['__proto__', 'constructor'])
     expect(({} as { polluted?: boolean }).polluted).toBeUndefined()
   })
 
-  it('has a sentence for keys that are no text', () => {
+  it('readDocument reports keys that are not strings', () => {
     expect(messages('? [a]\n: 1\n')).toEqual(['a key must be plain text'])
     expect(messages(': 1\n')).toEqual(['a key must be plain text'])
   })
 
-  it('never quotes the source of a syntax error', () => {
+  it('readDocument never quotes the source of a syntax error', () => {
     for (const text of [
       'password: hunter2: x',
       'password: "hunter2',
@@ -92,7 +92,7 @@ describe('readDocument', () => {
     }
   })
 
-  it('never throws, whatever the text', () => {
+  it('readDocument never throws for any text', () => {
     const yamlish = fc.array(
       fc.constantFrom(...'ab:-[]{}&*!|>\'"#%@`?,<\n\t 01~\\'.split(''), '\n  ', '- ', ': ', '<<: '),
       { maxLength: 60 },

@@ -6,24 +6,24 @@ import { plainData, type ReadScalar } from './plain.ts'
 import { yamlSentence } from './sentences.ts'
 
 const MEBIBYTE = 1024 * 1024
-/** 20,000 hosts with two supplies each have four. */
+/** For comparison, a file with 20,000 hosts with two power supplies each takes 4 MiB. */
 export const MAX_FILE_BYTES = 16 * MEBIBYTE
 const MAX_PROBLEMS = 8
 
 export type Position = { readonly line: number; readonly column: number }
 
-/** A YAML file as plain data that still knows where each of its values stands. */
+/** A parsed YAML file that can report the position of each value. */
 export type SourceDocument = {
   readonly file: string
   readonly data: unknown
-  /** Where the key or the value at `path` begins; where there is none, its nearest ancestor. From 1. */
+  /** Returns the 1-based position of the key or value at `path`, or of its nearest ancestor if it is absent. */
   position(path: Path, at?: 'key' | 'value'): Position | undefined
 }
 
-/** `document` is missing where the text cannot be understood; with duplicate keys there is still one. */
+/** `document` is undefined if the text cannot be parsed. Duplicate keys are reported but still yield a document. */
 export type ReadDocument = { readonly document?: SourceDocument; readonly problems: readonly Problem[] }
 
-/** Never throws, whatever the text. Positions are those of anchors' definitions where aliases are used. */
+/** Parses a YAML text and never throws. A value used through an alias has the position of the anchor's definition. */
 export function readDocument(text: string, file: string, scalar?: ReadScalar): ReadDocument {
   const whole = (message: string): ReadDocument => ({ problems: [{ file, path: '', message }] })
   const bytes = Buffer.byteLength(text)
@@ -59,7 +59,7 @@ export function readDocument(text: string, file: string, scalar?: ReadScalar): R
   return { document: { file, data: plain.data, position }, problems }
 }
 
-/** Why a file is not read: how large it is, where that is known, and how large it may be. */
+/** Returns the error message for a file that exceeds the size limit. It includes the size if that is known. */
 export function tooLarge(bytes?: number): string {
   const size = bytes === undefined ? '' : ` (${(bytes / MEBIBYTE).toFixed(1)} MiB)`
   return `the file is too large${size}: a configuration has at most ${MAX_FILE_BYTES / MEBIBYTE} MiB`
@@ -67,7 +67,7 @@ export function tooLarge(bytes?: number): string {
 
 type SyntaxProblem = { readonly offset?: number; readonly message: string }
 
-/** One error makes the parser stumble several times over the same line: that is reported once. */
+/** Reports one syntax error per line, because a single mistake often makes the parser fail several times. */
 function syntaxProblems(slips: readonly Slip[], text: string): SyntaxProblem[] {
   const problems = new Map<string, SyntaxProblem>()
   for (const { code, offset } of slips.toSorted((a, b) => a.offset - b.offset)) {

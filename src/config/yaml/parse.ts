@@ -1,18 +1,18 @@
 import { Composer, type CST, type Document, isMap, isScalar, isSeq, Lexer, type LineCounter, Parser } from 'yaml'
 import { MAX_VALUES, TOO_DEEP, TOO_MANY } from './plain.ts'
 
-/** Open lists and maps that are followed. The deepest configuration has about ten; a slip in YAML can open one a line. */
+/** The maximum nesting while parsing. A real configuration needs about ten levels, but a typo can add one per line. */
 const MAX_OPEN = 100
-/** More than anybody reads, and each costs a kilobyte. */
+/** Parsing stops after this many errors, since each one costs about a kilobyte of memory. */
 export const MAX_SLIPS = 1_000
 
 export type Slip = { readonly code: string; readonly offset: number }
 
-/** `slips` are in the order in which they were met. There is no document where the text was not read to its end. */
+/** `slips` lists the syntax errors in the order found. `document` is undefined if parsing stopped early. */
 export type ParsedYaml = {
   readonly document?: Document.Parsed
   readonly slips: readonly Slip[]
-  /** Where reading ended because no text that is meant goes on like this. */
+  /** The position at which parsing stopped because the text exceeded a depth or size limit. */
   readonly beyond?: Beyond
 }
 
@@ -22,8 +22,8 @@ type Source = number | readonly number[] | { readonly offset: number }
 type Note = (source: Source, code: string) => void
 
 /**
- * The first document of a text, in time and memory that grow no faster than the text. The library's own way in is not
- * used: it follows any depth to the end of its stack, and compares each key of a map with all before it.
+ * Parses the first YAML document in linear time and memory. The library's own entry point is avoided because it
+ * recurses until the stack overflows, and compares each key of a map with all earlier keys.
  */
 export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
   const slips: Slip[] = []
@@ -32,7 +32,7 @@ export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
     slips.push({ code, offset: offsetOf(source) })
   }
   const composer = new Composer({ prettyErrors: false, schema: 'core', version: '1.2', uniqueKeys: false })
-  // It keeps an error object with a stack for each slip; a text of nothing else takes a thousand times its size.
+  // The default handler keeps an Error with a stack trace per mistake, which can take 1000 times the size of the text.
   Object.assign(composer, { onError: note })
   const tokens = new Tokens(text, lines, note)
   try {
@@ -45,7 +45,7 @@ export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
       document = found
     }
     const { beyond } = tokens
-    // What is said of the place where reading ended follows from that.
+    // Errors at or after the point where parsing stopped are only a consequence of stopping.
     if (beyond !== undefined) return { slips: slips.filter(({ offset }) => offset < beyond.offset), beyond }
     if (document === undefined) return { slips }
     noteRepeatedKeys(document.contents, note)
@@ -58,7 +58,7 @@ export function parseYaml(text: string, lines: LineCounter): ParsedYaml {
 
 class TooManySlips extends Error {}
 
-/** Before a scalar the lexer puts this sign. */
+/** The lexer emits this marker before each scalar. */
 const SCALAR = '\u001F'
 
 class Tokens {
@@ -96,7 +96,7 @@ class Tokens {
   }
 }
 
-/** By what the key says, as the library compares them, but each only with those of its own map that were seen. */
+/** Reports duplicate keys. It compares keys by value as the library does, but uses a set to stay linear. */
 function noteRepeatedKeys(node: unknown, note: Note): void {
   if (isSeq(node)) for (const item of node.items) noteRepeatedKeys(item, note)
   if (!isMap(node)) return

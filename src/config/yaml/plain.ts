@@ -2,11 +2,11 @@ import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Pair, t
 import type { Path } from '../path.ts'
 
 const MAX_DEPTH = 32
-/** 20,000 hosts with two supplies each have 420,000. */
+/** For comparison, a file with 20,000 hosts with two power supplies each has 420,000 values. */
 export const MAX_VALUES = 1_000_000
 
 export const TOO_DEEP = `lists and maps are nested more than ${MAX_DEPTH} deep`
-/** The number of `MAX_VALUES`, in words of its own: to format one takes 20 ms of every start. */
+/** `MAX_VALUES` is written out here because formatting the number would add 20 ms to every start. */
 export const TOO_MANY = 'the file has more than 1,000,000 keys and values, aliases (*name) counted each time'
 
 type Trouble = { readonly offset: number; readonly path: Path; readonly message: string }
@@ -14,21 +14,24 @@ type Trouble = { readonly offset: number; readonly path: Path; readonly message:
 export type PlainData = {
   readonly data: unknown
   readonly troubles: readonly Trouble[]
-  /** The offset of the key or value at `path`, or of its nearest ancestor that is there. */
+  /** Returns the offset of the key or value at `path`, or of its nearest existing ancestor. */
   offset(path: Path, at: 'key' | 'value'): number | undefined
 }
 
-/** What a scalar stands for; others than we read some words and numbers in another way. */
+/**
+ * Converts a scalar to a value. Files of other programs need this, as they interpret some words and numbers
+ * differently.
+ */
 export type ReadScalar = (scalar: Scalar) => unknown
 
 type Place = { readonly key?: number; readonly value: number }
 
-/** Null and the slash cannot both be in a step, so joined paths stay distinct. */
+/** Joins a path into a map key. The prefixes and the NUL separator keep different paths distinct. */
 const keyOf = (path: Path) => path.map((step) => (typeof step === 'number' ? `#${step}` : `.${step}`)).join('\u0000')
 
 /**
- * The document as plain maps and lists, with the place of each value. The library's own conversion is not used: it
- * throws for aliases without an anchor, makes circular data of anchors within themselves, and forgets the places.
+ * Converts the document to plain maps and lists, and records the position of each value. The library's conversion is
+ * avoided because it throws on undefined aliases, builds circular data from recursive anchors and drops positions.
  */
 export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ value }) => value): PlainData {
   const walk = new Walk(scalar)
@@ -40,7 +43,7 @@ export function plainData(document: Document.Parsed, scalar: ReadScalar = ({ val
       for (let length = path.length; length >= 0; length--) {
         const place = walk.places.get(keyOf(path.slice(0, length)))
         if (place === undefined) continue
-        // A missing value is reported at the key of what should hold it; that is where the eye looks first.
+        // A missing value is reported at the key of its parent, where the user will look first.
         const wantsKey = at === 'key' || length < path.length
         return wantsKey ? (place.key ?? place.value) : place.value
       }
@@ -120,14 +123,14 @@ class Walk {
     return plain
   }
 
-  /** `<<: *name`: the keys of another map, where they are not given here. */
+  /** Applies a merge key (`<<: *name`), which copies the keys of another map unless they are already set. */
   #merge(plain: Record<string, unknown>, node: unknown, path: Path, before: number): void {
     const offset = offsetOf(node) ?? before
     const source = isAlias(node) ? this.#alias(node.source, offset, path) : node
     if (isSeq(source)) {
       for (const item of source.items) this.#merge(plain, item, path, offset)
     } else if (isMap(source)) {
-      // Looking at a key costs time whether it is taken or not.
+      // Every key counts towards the limit, because checking it takes time even if it is not copied.
       if (this.#areTooMany(source.items.length)) return this.#beyond(TOO_MANY, offset, path)
       const absent = source.items.filter((pair) => isScalar(pair.key) && !Object.hasOwn(plain, String(pair.key.value)))
       Object.assign(plain, this.#map(absent, path, offset))

@@ -22,12 +22,12 @@ const SENTENCES: Readonly<Record<string, string>> = {
   UNEXPECTED_TOKEN: 'this is not expected here; perhaps a quote or a bracket is missing before it',
 }
 
-/** How every sentence about a text begins that is not YAML at all. */
+/** The prefix of every YAML syntax error message. */
 export const NOT_YAML = 'not valid YAML: '
 
 /**
- * A sentence for a code of the YAML parser. The parser's own messages quote the source, which may hold a secret, so
- * they are not used; only the name of a key that occurs twice is repeated.
+ * Returns the message for an error code of the YAML parser. The parser's own messages are not used because they quote
+ * the source, which may contain a secret. Only the name of a duplicate key is quoted.
  */
 export function yamlSentence(code: string, text: string, offset: number): string {
   if (code === 'DUPLICATE_KEY') {

@@ -8,15 +8,15 @@ import { risks } from '../../../src/config/risks/risks.ts'
 import { showConfiguration } from '../../../src/config/show.ts'
 
 /**
- * Each `CASE.yaml` is loaded, and what an operator reads is compared with `CASE.txt`. A line `# env: NAME=VALUE` sets
- * a variable; `# environment only` means that there is no file. `UPDATE_GOLDEN=1` writes the answers again.
+ * Each `CASE.yaml` is loaded, and the output is compared with `CASE.txt`. A line `# env: NAME=VALUE` sets a variable,
+ * and `# environment only` means that there is no file. `UPDATE_GOLDEN=1` rewrites the expected output.
  */
 const folder = import.meta.dirname
 const cases = readdirSync(folder)
   .filter((name) => name.endsWith('.yaml'))
   .map((name) => basename(name, '.yaml'))
 
-/** The files of cases are written by the environment too; their names in messages are those of a user's file. */
+/** Messages name a typical user's file instead of the file of the test case. */
 const FILE = 'proxmox-watchdog.yaml'
 
 const SURROUNDINGS = {
@@ -35,12 +35,12 @@ function answer(text: string): string {
   const risky = risks(loaded.configuration, SURROUNDINGS).map(
     ({ code, sentence, remedy }) => `risk ${code}: ${sentence}\n  ${remedy}\n`,
   )
-  // The state directory is absolute, so the checkout's own path would be in the answer.
+  // The state directory is absolute, so a relative one would put the path of the checkout into the output.
   const shown = showConfiguration(loaded.configuration, loaded.written, REGISTRIES)
   return `accepted\n${warned.join('')}${risky.join('')}${shown}`
 }
 
-/** A key that is newer than an answer does not fail it by showing up with its default, or in a list of known keys. */
+/** Removes keys that were added after the golden file was written, so that a new default does not break every case. */
 function withoutNewKeys(actual: string, expected: string): string {
   const words = new Set(expected.match(/\w+/g))
   return actual
@@ -54,9 +54,9 @@ function withoutNewKeys(actual: string, expected: string): string {
 }
 
 describe('golden configurations', () => {
-  it('has enough of them', () => expect(cases.length).toBeGreaterThanOrEqual(30))
+  it('there are at least 30 golden configurations', () => expect(cases.length).toBeGreaterThanOrEqual(30))
 
-  it.each(cases)('%s', (name) => {
+  it.each(cases)('the configuration %s produces its golden output', (name) => {
     const actual = answer(readFileSync(join(folder, `${name}.yaml`), 'utf8'))
     const expectedFile = join(folder, `${name}.txt`)
     if (process.env.UPDATE_GOLDEN === '1') writeFileSync(expectedFile, actual)

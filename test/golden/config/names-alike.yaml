@@ -1,4 +1,4 @@
-# Accepted as ever, and hardly meant.
+# These values are accepted, but are probably mistakes.
 http: { listen: 127.0.0.1 }
 references:
   - { name: gateway, address: 192.168.1.1 }

@@ -1,4 +1,4 @@
-# One node of two is asked, so that nobody tells of it once it hangs. And its own address is the only reference.
+# Only one of two nodes is an endpoint, so no peer can report on it when it hangs. It is also the only reference.
 mode: dry-run
 references: [{ name: itself, address: 192.168.1.105, probes: [icmp] }]
 powerDevices: [{ name: plug, driver: command, command: [/usr/local/bin/plug] }, { name: other, driver: command, command: [/usr/local/bin/plug] }]

@@ -1,4 +1,4 @@
-# No reference is configured, and no host is asked by ICMP, so that the default gateway is not asked either.
+# There is no reference, and no host uses ICMP, so the default gateway is not probed either.
 mode: dry-run
 powerDevices: [{ name: plug, driver: command, command: [/usr/local/bin/plug] }, { name: other, driver: command, command: [/usr/local/bin/plug] }]
 hosts:

@@ -4,7 +4,7 @@ import { parseEnv } from 'node:util'
 import { expect, it } from 'vitest'
 import { run } from '../../faces/command-line.ts'
 
-/** The examples as they were released. People have copied them, so they are never edited. */
+/** This folder holds the examples as they were released. Users have copied them, so they must never be edited. */
 const folder = join(import.meta.dirname, 'released')
 const files = readdirSync(folder).filter((name) => name.endsWith('.yaml'))
 const PASSED = { code: 0, err: '', out: expect.not.stringContaining('warning:') }

@@ -1,4 +1,4 @@
-# Neither the API nor SSH of the nodes, and no outlet.
+# The nodes have no API, no SSH and no outlet.
 http: { listen: 127.0.0.1 }
 references:
   - { name: gateway, address: 192.168.1.1 }

@@ -1,4 +1,4 @@
-# A UPS may be watched alone.
+# A UPS may be monitored without any hosts.
 http: { listen: 127.0.0.1 }
 references:
   - { name: gateway, address: 192.168.1.1 }

@@ -1,4 +1,4 @@
-# Each gets the line to write.
+# Each error suggests the correct line.
 rounds: { interval: 1,5m }
 recovery: { offHold: PT10M, bootGrace: 10M }
 powerDevices:

@@ -1,4 +1,4 @@
-# Each gets the line to write.
+# Each error suggests the correct line.
 http: { listen: ":8000" }
 powerDevices:
   - { name: strip, driver: kasa, address: 192.168.1.205, outlets: [4] }

@@ -1,4 +1,4 @@
-# Each gets the line to write.
+# Each error suggests the correct line.
 http: { listen: "http://192.168.1.50:8000" }
 references:
   - { name: gateway, address: 192.168.1.1, probes: { type: tcp, port: 53 } }

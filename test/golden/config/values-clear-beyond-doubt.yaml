@@ -1,4 +1,4 @@
-# Read as they are meant; what is in force is shown in the usual form.
+# These values are corrected automatically and shown in their normal form.
 mode: Dry-Run
 rounds: { interval: 1 minute, failureThreshold: "4" }
 recovery: { offHold: 10 minutes, bootGrace: 1 hour 30 min, heldAlertAfter: 90 Sec. }
