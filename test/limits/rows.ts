@@ -10,27 +10,27 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'size of the configuration file': {
     constants: ['src/config/yaml/document.ts MAX_FILE_BYTES'],
     tests: [
-      'src/config/yaml/document.test.ts > names the limit that a file goes beyond, and the place',
+      'src/config/yaml/document.test.ts > readDocument names the limit that a file exceeds, and the position',
       'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
     ],
   },
   'keys and values in the file': {
     constants: ['src/config/yaml/plain.ts MAX_VALUES'],
     tests: [
-      'src/config/yaml/document.test.ts > is not blown up by aliases of aliases, nor by merging one map again and again',
+      'src/config/yaml/document.test.ts > readDocument limits the expansion of nested aliases and repeated merges',
     ],
   },
   'nesting of lists and maps': {
     constants: ['src/config/yaml/plain.ts MAX_DEPTH'],
     tests: [
-      'src/config/yaml/document.test.ts > names the limit that a file goes beyond, and the place',
+      'src/config/yaml/document.test.ts > readDocument names the limit that a file exceeds, and the position',
       'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
     ],
   },
   'YAML syntax errors shown': {
     constants: ['src/config/yaml/document.ts MAX_PROBLEMS'],
     tests: [
-      'src/config/yaml/document.test.ts > reports the first slips of a text of nothing else, and how many follow',
+      'src/config/yaml/document.test.ts > readDocument reports the first few of many syntax errors, and counts the rest',
     ],
   },
   'time and memory for a reload (`SIGHUP`, `reload`)': {
