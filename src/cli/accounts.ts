@@ -103,7 +103,7 @@ async function newPassword(directory: string, name: string): Promise<StoreResult
   if (!readable.ok) return readable
   if (process.stdin.isTTY !== true) return pipedPassword()
   const password = await askSecret(`New password for ${name}`)
-  const again = password === undefined ? undefined : await askSecret('Once more')
+  const again = password === undefined ? undefined : await askSecret('Repeat the password')
   if (password === undefined || again === undefined) return failure('invalid', 'Nothing was changed.')
   return password === again ? { ok: true, password } : failure('invalid', 'The passwords differ. Nothing was changed.')
 }
@@ -117,5 +117,8 @@ async function pipedPassword(): Promise<StoreResult<{ password: string }>> {
   }
   const password = decodeText(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')
   if (password !== '') return { ok: true, password }
-  return failure('invalid', 'There is no terminal to ask on: pipe the password in, or use -it with docker or kubectl.')
+  return failure(
+    'invalid',
+    'Cannot prompt without a terminal: pipe the password in, or use -it with docker or kubectl.',
+  )
 }

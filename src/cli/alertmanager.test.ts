@@ -20,10 +20,10 @@ describe('alertmanager check', () => {
   it('alertmanager check exits with 0 if no alert is lost, 1 if one is, and 78 if the file cannot be read', async () => {
     const clean = await check(join(GOLDEN, 'clean.yml'))
     expect(clean).toMatchObject({ code: 0, err: '', out: expect.stringContaining('clean.yml: no problems found\n') })
-    expect(clean.out).not.toContain('To paste')
+    expect(clean.out).not.toContain('Paste this')
     expect(await check(join(GOLDEN, 'one-relay.yml'))).toMatchObject({
       code: 0,
-      out: expect.stringContaining('To paste'),
+      out: expect.stringContaining('Paste this'),
     })
     const lost = await check(join(GOLDEN, 'watchdog-to-null.yml'))
     expect(lost).toMatchObject({ code: 1, err: '' })

@@ -47,18 +47,18 @@ export class Client {
     if (!answer.ok) return answer
     const { status, text } = answer.value
     const body = parseJson(text)
-    if (body === undefined) return this.#stranger('its answer is not JSON')
+    if (body === undefined) return this.#stranger('its response is not JSON')
     if (status >= 400 && !('noWith' in route && route.noWith === status)) return this.#refused(status, body)
     const parsed = route.answer.safeParse(withBothNames(name, body))
     // The schema drops the former names, which `--json` must still print.
     if (parsed.success) return { ok: true, value: withBothNames(name, parsed.data) as AnswerOf<Name> }
     const issue = parsed.error.issues[0]
-    return this.#stranger(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected answer'}`)
+    return this.#stranger(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'unexpected response'}`)
   }
 
   #refused(status: number, body: unknown): CliFailure {
     const error = apiError.safeParse(body)
-    if (!error.success) return this.#stranger(`it answers ${status}`)
+    if (!error.success) return this.#stranger(`it returned status ${status}`)
     const exit = status === 503 ? 'unavailable' : status >= 500 ? 'software' : 'no'
     return { ok: false, exit, sentence: error.data.error.sentence }
   }
@@ -133,7 +133,7 @@ export function notReached(path: string, error: { code?: string; message: string
       return {
         ok: false,
         exit: 'unavailable',
-        sentence: `The watchdog on ${path} closed the connection in the middle of its answer (${error.code ?? error.message}).`,
+        sentence: `The watchdog on ${path} closed the connection in the middle of its response (${error.code ?? error.message}).`,
       }
   }
 }

@@ -3,18 +3,18 @@
  * generated from this table.
  */
 export const EXIT_CODES = {
-  ok: [0, 'Done, or the answer is yes.'],
-  no: [1, 'The answer is no: refused by the watchdog, not safe, not healthy, or not valid. The sentence says why.'],
-  critical: [2, '`audit` found something critical; 1 means that a warning is the worst.'],
+  ok: [0, 'The command succeeded, or the check passed.'],
+  no: [1, 'The watchdog refused the request, or the check failed. The message explains why.'],
+  critical: [2, '`audit` found a critical problem. It exits with 1 if it found only warnings.'],
   abandoned: [3, 'A power operation was abandoned before anything was switched.'],
-  cutShort: [4, 'A power operation was ended early; what was off was turned on.'],
+  cutShort: [4, 'A power operation was ended early, and its outlets were turned back on.'],
   failed: [5, 'A power operation could not be carried out.'],
   unproven: [6, 'A supervised cycle did not prove which outlet feeds the host.'],
   usage: [64, 'The command line is wrong, or a confirmation is needed and there is no terminal.'],
   unavailable: [69, 'The watchdog or the device is not responding, or the watchdog cannot do that now.'],
   software: [70, 'Internal error.'],
   cannotCreate: [73, 'A file already exists or cannot be written.'],
-  state: [74, 'The state cannot be used: another watchdog has it, or its disk cannot be written now.'],
+  state: [74, 'The state cannot be used: another watchdog has locked it, or its disk cannot be written now.'],
   unknownOutcome: [75, 'The request was accepted, but its result is unknown. Check `status`.'],
   protocol: [76, 'The program on the socket is not a watchdog of this version.'],
   noPermission: [77, 'This user may not do that.'],
@@ -34,8 +34,7 @@ export function renderExitCodesReference(): string {
   const rows = Object.values(EXIT_CODES).map(([code, says]) => `| ${code} | ${says} |`)
   return `# Exit codes
 
-Generated from \`src/cli/exit-codes.ts\` by \`npm run generate\`; do not edit. Sentences about what went wrong are on
-standard error.
+Generated from \`src/cli/exit-codes.ts\` by \`npm run generate\`; do not edit. Error messages go to standard error.
 
 | code | meaning |
 |---|---|

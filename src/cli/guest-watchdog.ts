@@ -51,7 +51,7 @@ async function test(cli: Cli, client: Client, status: GuestWatchdogAnswer, optio
   const { guest, cluster, name, node, untestable } = status
   if (untestable !== undefined) return fail(cli, { exit: 'no', sentence: `${name} cannot be tested. ${untestable}` })
   terminal.err(
-    `This crashes the kernel of ${name} (${guest}) on ${node}. Its disks are synced first, but whatever its programs ` +
+    `This crashes the kernel of ${name} (${guest}) on ${node}. Its disks are synced first, but any data that its programs ` +
       'have not saved is lost, and it is down until its watchdog has reset it and it has booted.',
   )
   if (options.confirm === undefined && !terminal.canAsk) {
@@ -59,7 +59,7 @@ async function test(cli: Cli, client: Client, status: GuestWatchdogAnswer, optio
     return fail(cli, { exit: 'usage', sentence })
   }
   const confirm = options.confirm ?? (await askLine(`Type ${name} to continue:`))
-  if (confirm !== name) return fail(cli, { exit: 'no', sentence: 'That is not its name. Nothing was done.' })
+  if (confirm !== name) return fail(cli, { exit: 'no', sentence: 'The name does not match. Nothing was done.' })
   const body = { guest, cluster, confirm, by: who(cli.env) }
   let reply = await client.call('testGuestWatchdog', { body, timeoutMs: TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply)

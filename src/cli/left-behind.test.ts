@@ -36,7 +36,7 @@ describe('uninstall-check without a watchdog', () => {
     leave([{ collection: 'intents', key: 'plan-9', value: cycling().intents['plan-9'] }])
     const { code, out } = await check()
     expect(code).toBe(1)
-    expect(out).toContain('The power cycle of pve2 (plan-9) was interrupted at outlet strip/1')
+    expect(out).toContain('The power cycle of pve2 was interrupted at outlet strip/1')
   })
 
   it('uninstall-check finds a stored request that keeps an outlet off', async () => {

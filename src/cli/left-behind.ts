@@ -16,8 +16,7 @@ export type Left = Result<{ things: readonly string[] }, CliFailure>
 /** Lists the outlets that the running watchdog has turned off and the timers it has armed, one sentence each. */
 export function leftByDaemon(status: Status): Left {
   const things = status.operations.map(
-    (operation) =>
-      `A power ${operation.kind} of ${operation.target} is in progress (${operation.id}, ${operation.barrier}).`,
+    (operation) => `A power ${operation.kind} of ${operation.target} is in progress.`,
   )
   for (const outlet of [...status.hosts.flatMap(({ outlets }) => outlets), ...status.otherOutlets]) {
     const name = outletName(outlet)
@@ -45,7 +44,7 @@ export function leftInState(directory: string): Left {
   )
   append(
     things,
-    unreadable.map((name) => `The breadcrumb ${name} of an outlet that is off cannot be read.`),
+    unreadable.map((name) => `The file ${name}, which records an outlet that was turned off, cannot be read.`),
   )
   if (!existsSync(stateFile(directory))) return { ok: true, things }
   const opened = openOffline(directory)
@@ -57,12 +56,12 @@ export function leftInState(directory: string): Left {
 }
 
 function leftInSnapshot(snapshot: Snapshot): string[] {
-  const operations = Object.values(snapshot.intents).flatMap(({ id, target, kind, legs }) =>
+  const operations = Object.values(snapshot.intents).flatMap(({ target, kind, legs }) =>
     legs
       .filter((leg) => (leg.offCommittedAt !== undefined && leg.step !== 'on') || leg.timerArmed === 'yes')
       .map(
         ({ ref }) =>
-          `The power ${kind} of ${target} (${id}) was interrupted at outlet ${outletKey(ref)}: start the watchdog to finish it.`,
+          `The power ${kind} of ${target} was interrupted at outlet ${outletKey(ref)}: start the watchdog to finish it.`,
       ),
   )
   const ordered = Object.values(snapshot.outlets)

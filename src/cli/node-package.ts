@@ -136,7 +136,7 @@ function reminderOf({ nodes, mode }: Configuration, verb: Verb, changed: readonl
   if (!nodes?.networkRescue.enabled) return undefined
   const listed = changed.filter((name) => nodes.hosts.includes(name))
   if (verb === 'remove' && listed.length > 0) {
-    return `A power cycle of ${list(listed)} still waits for a network rescue. To end that, change \`nodes.hosts\` or remove \`nodes\`.`
+    return `A power cycle of ${list(listed)} still waits for a network rescue. To stop waiting, change \`nodes.hosts\` or remove \`nodes\`.`
   }
   if (verb === 'remove' || mode === 'act') return undefined
   return 'With `mode: dry-run` the network rescue only logs. After changing the mode, run `proxmox-watchdog nodes configure --all`.'

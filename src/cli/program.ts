@@ -73,9 +73,9 @@ Most commands talk to the running watchdog over the socket in its state director
 /** Builds the command tree. `cli.globals` must return the options of the returned program. */
 export function buildProgram(cli: Cli): Command {
   const program = new Command('proxmox-watchdog')
-    .description('Keeps a Proxmox VE cluster alive: finds dead hosts, power-cycles them safely, and says why.')
-    .option('--config <file>', 'the configuration (or PROXMOX_WATCHDOG_CONFIG)')
-    .option('--state-directory <directory>', 'where the watchdog keeps its state, whatever the configuration says')
+    .description('Keeps a Proxmox VE cluster alive: finds dead hosts, power-cycles them safely, and explains why.')
+    .option('--config <file>', 'the configuration file (or PROXMOX_WATCHDOG_CONFIG)')
+    .option('--state-directory <directory>', 'the state directory of the watchdog; overrides the configuration')
     .option('--lab <number>', 'which lab to use, if several of yours are running', numberArgument(1, 9))
     .version(VERSION, '-V, --version')
     .addHelpText('after', EPILOGUE)

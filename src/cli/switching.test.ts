@@ -112,7 +112,7 @@ describe('switching outlets manually', () => {
     expect(status.out).toContain(`outlet-name-mismatch: ${sentence}`)
     const { code, err } = await start('outlets', 'on', 'pve2', '--yes').ended
     expect([code, daemon.orders.length]).toEqual([0, 1])
-    expect(err).toContain(`WARNING: ${sentence} Follow the cable first.`)
+    expect(err).toContain(`WARNING: ${sentence} Check the cabling first.`)
   })
 
   it('an outlets command follows a power operation across a restart of the watchdog', async () => {

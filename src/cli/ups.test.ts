@@ -196,7 +196,7 @@ test('ups test uses a command that the UPS supports', async () => {
     },
   }
   Object.assign(served.daemon, { upsControl: () => control })
-  expect((await command('ups', 'test')).out).toMatch(/^rack has heard test\.battery\.start\.quick\. .* UpsTestFailed /)
+  expect((await command('ups', 'test')).out).toMatch(/^rack has heard test\.battery\.start\.quick\. .* UpsTestFailed\./)
   expect(await command('ups', 'test', 'attic')).toMatchObject({
     code: 64,
     err: 'No UPS is called attic. Configured: rack.\n',

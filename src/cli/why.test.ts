@@ -151,7 +151,10 @@ describe('why --journal', () => {
 
   it('why --journal finds the boots in a whole journal on standard input', async () => {
     const command = new CommandLine(['why', '--journal', '-'])
-    expect(await command.ended).toMatchObject({ code: 1, err: expect.stringContaining('standard input holds no line') })
+    expect(await command.ended).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('standard input holds no journal lines'),
+    })
     const whole = join(directory, 'whole.txt')
     const text = (file: string) => readFileSync(recorded('update', file), 'utf8')
     writeFileSync(whole, `-- Boot ${'0'.repeat(32)} --\n${text('prev.txt')}-- Reboot --\n${text('cur.txt')}`)
@@ -170,7 +173,7 @@ describe('why --journal', () => {
     const prose = join(directory, 'prose.txt')
     writeFileSync(prose, 'It rebooted at night.\n')
     expect((await run(['why', '--journal', prose])).err).toBe(
-      `${prose} holds no line of a journal: it begins with “It rebooted at night.”. Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.\n`,
+      `${prose} holds no journal lines: it begins with “It rebooted at night.”. Write it with LC_ALL=C journalctl -b -1 -o short-iso-precise.\n`,
     )
   })
 })

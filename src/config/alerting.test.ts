@@ -109,7 +109,7 @@ describe('the alerting configuration', () => {
     ],
     ['alerts: { inhibit: [{ source: [a=b], target: [c=d], equal: [] }] }', 'at least one label is expected'],
     ['hooks: {}', 'a token, or a username with a password, is expected'],
-    ['hooks: { username: am, token: { env: T } }', 'a username and a password belong together'],
+    ['hooks: { username: am, token: { env: T } }', 'a username and a password must be set together'],
     ['heartbeats: [{ name: hc, type: ping, url: { env: U }, every: 5s }]', 'at least 12s is expected'],
     ['deadman: { probe: [{ name: pve1, address: 10.0.0.9 }] }', 'there are two hosts called pve1'],
     [

@@ -198,7 +198,7 @@ function deviceOf(parsed: unknown, { drivers }: Registries) {
 
 /**
  * A validated configuration in internal units, such as milliseconds. Its fields are declared in `schema/`, and
- * `resolve.ts` adds the derived ones. Secrets are held as references (`Secret`), never as values.
+ * this file adds the derived ones. Secrets are held as references (`Secret`), never as values.
  */
 export type Configuration = ReturnType<typeof configurationOf>
 

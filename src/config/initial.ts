@@ -52,7 +52,7 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
     ...(known.length === 0 ? ['  # No host is known yet: uncomment the lines below, and fill in the addresses.'] : []),
     ...uniqueNames(known).flatMap((guess) => hostLines(guess, '  ')),
     ...unknown.flatMap((guess) => hostLines(guess, '  # ')),
-    '  # A machine without a power device is only watched:',
+    '  # A machine without a power device is only monitored:',
     '  # - name: NAME',
     '  #   address: ADDRESS',
     '  #   probes: [icmp]',
@@ -63,23 +63,23 @@ export function renderInitialConfiguration(initial: InitialConfiguration): strin
 function head(): string[] {
   return [
     '# yaml-language-server: $schema=./proxmox-watchdog.schema.json',
-    '# Configuration of proxmox-watchdog. `proxmox-watchdog config check` says what is wrong or risky with it;',
+    '# Configuration of proxmox-watchdog. `proxmox-watchdog config check` reports errors and risks in it;',
     '# `proxmox-watchdog config schema > proxmox-watchdog.schema.json` helps editors to complete and check it.',
     '',
-    '# dry-run: watch and report each power cycle that would have happened. When the mapping is proven',
-    '# (`proxmox-watchdog outlets verify HOST`) and the night was quiet, change it to act.',
+    '# dry-run only reports the power cycles that would have happened. Once you have verified the outlets',
+    '# (`proxmox-watchdog outlets verify HOST`) and had a night without false alarms, change it to act.',
     'mode: dry-run',
     '',
-    '# Metrics, the state and alerts can be read here without a login: with 127.0.0.1 on this machine alone. Give an address',
-    '# of this machine, or 0.0.0.0 for all of them, where browsers, Prometheus or other watchdogs ask from elsewhere.',
+    '# Metrics, state and alerts can be read on this port without a login. 127.0.0.1 limits that to this machine. Use its',
+    '# own address, or 0.0.0.0, if browsers, Prometheus or other watchdogs connect from elsewhere.',
     'http: { listen: 127.0.0.1, port: 8000 }',
     '',
-    '# How quickly, how long, how often. These are the defaults.',
+    '# Timing and limits. These are the defaults.',
     'rounds: { interval: 30s, failureThreshold: 3 }',
     'recovery:',
-    '  offHold: 10m            # between OFF and ON',
-    '  bootGrace: 10m          # after ON, before missed replies count again',
-    '  maxCyclesPerOutage: 5   # then it is left to a person',
+    '  offHold: 10m            # how long the power stays off',
+    '  bootGrace: 10m          # how long a host may take to boot',
+    '  maxCyclesPerOutage: 5   # after this many, the watchdog gives up and alerts you',
     '',
   ]
 }
@@ -87,7 +87,7 @@ function head(): string[] {
 function references(gateway: string | undefined): string[] {
   const found = gateway !== undefined && isNetworkAddress(gateway)
   return [
-    '# What responds while the network is healthy. Without one, a loose cable on this machine looks like dead hosts.',
+    '# Targets that always respond while the network is healthy. Without one, a loose cable on this machine looks like dead hosts.',
     'references:',
     `  ${found ? '' : '# '}- { name: gateway, address: ${found ? JSON.stringify(gateway) : 'ADDRESS'}, probes: [icmp] }`,
     '',
@@ -97,9 +97,9 @@ function references(gateway: string | undefined): string[] {
 function powerDevice({ name, driver, section, model, numbering, outlets }: InitialDevice): string[] {
   const last = outlets.at(-1)?.outlet ?? ''
   const outletLines = [
-    `    # As they were found.${numbering === undefined ? '' : ` ${numbering}`}`,
+    `    # These outlets were found.${numbering === undefined ? '' : ` ${numbering}`}`,
     ...outlets.map((outlet) => `    #   ${describe(outlet)}`),
-    '    # An outlet that must never be switched automatically, or that may draw more than 150 W, is listed:',
+    '    # List any outlet that must never be switched automatically, or that may draw more than 150 W:',
     '    # outlets:',
     `    #   - { outlet: ${outletValue(last)}, label: NAS, protected: true, maxWatts: 150 }`,
   ]
@@ -140,7 +140,7 @@ function outletValue(outlet: string): string {
 /** Returns commented-out example channels, since only the owner knows whom to notify. */
 function channels(): string[] {
   return [
-    '# Who is notified, and who notices when the watchdog stops (docs/alerting.md). `proxmox-watchdog alerts test` proves it.',
+    '# Where alerts go, and which service notices if the watchdog stops (docs/alerting.md). Try `proxmox-watchdog alerts test`.',
     '# channels:',
     '#   - { name: phone, type: ntfy, topic: { env: NTFY_TOPIC } }',
     '#   - { name: chat, type: discord, webhook: { env: DISCORD_WEBHOOK } }',

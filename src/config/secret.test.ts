@@ -67,22 +67,22 @@ describe('mistakes in a secret', () => {
   it.each<[string, SecretForm, boolean | undefined, string]>([
     ['s3cret pass', 'text', undefined, ''],
     ['pässwörd', 'text', undefined, ''],
-    ['s3cret ', 'text', true, 'ends with a blank'],
-    [' s3cret', 'text', true, 'begins with a blank'],
+    ['s3cret ', 'text', true, 'ends with a space'],
+    [' s3cret', 'text', true, 'begins with a space'],
     ['"s3cret"', 'text', true, 'is in quotes'],
     ['s3cret # of the strip', 'text', true, 'looks like a comment'],
     ['s3\u00A0cret', 'text', true, 'U+00A0'],
     ['s3\u200Bcret', 'text', true, 'U+200B'],
-    ['p\uFFFDss', 'text', false, 'not text in UTF-8'],
+    ['p\uFFFDss', 'text', false, 'not valid UTF-8'],
     ['one\ntwo', 'text', false, 'more than one line'],
     ['one\ntwo', 'token', false, 'more than one line'],
     ['tk_abc=', 'token', undefined, ''],
-    ['tk abc', 'token', false, 'a blank, which no token can hold'],
+    ['tk abc', 'token', false, 'a space, which is not allowed in a token'],
     ['tk\u00E4', 'token', false, 'U+00E4'],
     ['Key abc', 'header', undefined, ''],
-    ['Key \u201Cabc\u201D', 'header', false, 'no header can hold'],
+    ['Key \u201Cabc\u201D', 'header', false, 'not allowed in a header'],
     ['https://bücher.example/x', 'token', undefined, ''],
-    ['https://example.org/a b', 'token', false, 'no address can hold'],
+    ['https://example.org/a b', 'token', false, 'not allowed in a URL'],
   ])('the secret %j in the form %s is classified without being quoted', (secret, form, usable, words) => {
     const odd = oddityOf(secret, form)
     expect([odd?.usable, odd?.words ?? '']).toEqual([usable, expect.stringContaining(words)])

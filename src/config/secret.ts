@@ -118,25 +118,29 @@ const SAVE_AGAIN = 'Save it again as one line of UTF-8.'
 
 export function oddityOf(secret: string, form: SecretForm): Oddity | undefined {
   const never = (words: string, remedy = SAVE_AGAIN): Oddity => ({ usable: false, words, remedy })
-  if (secret.includes('\uFFFD')) return never('holds bytes that are not text in UTF-8')
+  if (secret.includes('\uFFFD')) return never('contains bytes that are not valid UTF-8')
   if (/[\r\n]/.test(secret)) return never('has more than one line', 'Leave only the secret in it, on one line.')
   if (form !== 'text') return oddHeader(secret, form)
   const remedy = 'If that is not intended, remove it there.'
   if (/^\s|\s$/.test(secret)) {
     const where = /\s$/.test(secret) ? 'ends' : 'begins'
-    return { usable: true, words: `${where} with a blank, which is taken as a part of it`, remedy }
+    return { usable: true, words: `${where} with a space, which is treated as part of the secret`, remedy }
   }
   if (/^(["']).+\1$/.test(secret)) {
-    return { usable: true, words: 'is in quotes, which are taken as a part of it', remedy }
+    return { usable: true, words: 'is in quotes, which are treated as part of the secret', remedy }
   }
   if (/\s#\s/.test(secret)) {
-    return { usable: true, words: 'ends with what looks like a comment, which is taken as a part of it', remedy }
+    return {
+      usable: true,
+      words: 'ends with what looks like a comment, which is treated as part of the secret',
+      remedy,
+    }
   }
   const hidden = /[\p{Cc}\p{Cf}]|(?! )\p{Zs}/u.exec(secret)?.[0]
   if (hidden === undefined) return undefined
   return {
     usable: true,
-    words: `holds ${codePoint(hidden)}, which cannot be seen and is taken as a part of it`,
+    words: `contains ${codePoint(hidden)}, which is invisible but is treated as part of the secret`,
     remedy,
   }
 }
@@ -148,11 +152,11 @@ function oddHeader(secret: string, form: 'header' | 'token'): Oddity | undefined
     secret,
   )?.[0]
   if (wrong === undefined) return undefined
-  const what = wrong === ' ' ? 'a blank' : codePoint(wrong)
-  const where = isAddress ? 'no address' : form === 'token' ? 'no token' : 'no header'
+  const what = wrong === ' ' ? 'a space' : codePoint(wrong)
+  const where = isAddress ? 'a URL' : form === 'token' ? 'a token' : 'a header'
   return {
     usable: false,
-    words: `holds ${what}, which ${where} can hold`,
+    words: `contains ${what}, which is not allowed in ${where}`,
     remedy: 'Copy it again from where it was created.',
   }
 }

@@ -17,7 +17,7 @@ export function showConfiguration(configuration: Configuration, written: Written
   const { data, remarks } = complete(configuration, written, configurationJsonSchema(registries))
   const document = new Document(data, { aliasDuplicateObjects: false })
   const origin = configuration.file === undefined ? 'the environment' : configuration.file
-  document.commentBefore = ` The configuration in force, from ${origin}.`
+  document.commentBefore = ` The effective configuration, from ${origin}.`
   const remarked = remarks.map(({ path, remark }) => ({ node: document.getIn(path, true) as Node | undefined, remark }))
   for (const { node, remark } of remarked) if (isScalar(node)) node.comment = ` ${remark}`
   visit(document, { Collection: (_key, node) => shorten(node) })

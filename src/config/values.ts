@@ -124,7 +124,7 @@ export function isUsableKey(name: string): boolean {
   return !(name in Object.prototype)
 }
 
-export const UNUSABLE_KEY = 'this word has a meaning of its own inside the program; choose another'
+export const UNUSABLE_KEY = 'this name is reserved; choose another'
 
 /** The error message for a name with invalid characters. */
 export const NAME_EXPECTED =

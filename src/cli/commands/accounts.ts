@@ -11,7 +11,7 @@ const roleOption = (byDefault: Role) =>
     .default(byDefault)
 
 export function usersCommand(cli: Cli): Command {
-  const users = new Command('users').description('who may log in to the page; the watchdog need not be running')
+  const users = new Command('users').description('manage the users of the web page; works without a running watchdog')
   users
     .command('add')
     .description('add a user; the password is asked for, or read from standard input')
@@ -27,11 +27,11 @@ export function usersCommand(cli: Cli): Command {
 }
 
 export function tokensCommand(cli: Cli): Command {
-  const tokens = new Command('tokens').description('API tokens for scripts; the watchdog need not be running')
+  const tokens = new Command('tokens').description('manage API tokens for scripts; works without a running watchdog')
   tokens
     .command('add')
-    .description('create a token and print it, this once')
-    .argument('<name>', 'what uses it; events show this name')
+    .description('create a token and print it; it cannot be shown again')
+    .argument('<name>', 'a name for the token, shown in events')
     .addOption(roleOption('viewer'))
     .option('--expires <duration>', 'how long it is valid, such as 90d; by default until it is removed')
     .action(async (name: string, { role, expires }: { role: Role; expires?: string }) =>
@@ -48,8 +48,8 @@ function withRemoveAndList(group: Command, cli: Cli, kind: AccountKind): Command
     .action(async (name: string) => cli.end(await (await actions()).remove(cli, kind, name)))
   group
     .command('list')
-    .description(`the ${kind}s and their roles`)
-    .option('--json', 'as JSON')
+    .description(`list the ${kind}s and their roles`)
+    .option('--json', 'print JSON')
     .action(async ({ json = false }: { json?: boolean }) => cli.end(await (await actions()).list(cli, kind, json)))
   return group
 }

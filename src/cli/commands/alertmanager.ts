@@ -19,10 +19,10 @@ export function alertmanagerCommand(cli: Cli): Command {
     )
     .argument('<file>', 'the alertmanager.yml; - for standard input')
     .option('--relay-a <url>', 'address of this watchdog, as Alertmanager reaches it')
-    .option('--relay-b <url>', 'address of the second one')
+    .option('--relay-b <url>', 'address of the second watchdog')
     .option('--dead-man <alertname>', 'the alert that always fires', 'Watchdog')
     .option('--probe', 'send one HEAD request to each webhook and report redirects')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog alertmanager check /etc/prometheus/alertmanager.yml --probe\n  proxmox-watchdog alertmanager check alertmanager.yml --relay-a http://10.0.0.7:8000 --relay-b http://192.0.2.9:8000',
@@ -74,7 +74,7 @@ async function readSource(file: string) {
     const text = textOfBytes(bytes)
     if (text !== undefined) return readAlertmanager(text, name)
     const why = foreignLetter(bytes) ?? 'it is not text in UTF-8'
-    return { ok: false, sentence: `${name} cannot be read, nor will Alertmanager read it: ${why}.` } as const
+    return { ok: false, sentence: `${name} cannot be read, and Alertmanager will reject it too: ${why}.` } as const
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? 'unknown'
     return { ok: false, sentence: `${name} cannot be read (${code}).` } as const

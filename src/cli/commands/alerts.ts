@@ -33,16 +33,16 @@ function addReading(cli: Cli, alerts: Command): void {
     .description('list firing alerts')
     .option('--all', 'include alerts that have ended')
     .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .action(async (options) => {
       const { listAlerts } = await import('../alerts.ts')
       cli.end(await listAlerts(cli, options))
     })
   alerts
     .command('show')
-    .description('one alert: its labels, its timeline, and the delivery of its notifications')
-    .argument('<id>', 'its ID', number)
-    .option('--json', 'as JSON')
+    .description('show an alert with its labels, timeline and notifications')
+    .argument('<id>', 'the ID of the alert', number)
+    .option('--json', 'print JSON')
     .action(async (id: number, options) => {
       const { showAlert } = await import('../alerts.ts')
       cli.end(await showAlert(cli, id, options))
@@ -53,7 +53,7 @@ function addChanging(cli: Cli, alerts: Command): void {
   alerts
     .command('ack')
     .description('acknowledge an alert: stops reminders and escalation')
-    .argument('<id>', 'its ID', number)
+    .argument('<id>', 'the ID of the alert', number)
     .option('--comment <text>', 'a note shown with the alert')
     .action(async (id: number, options) => {
       const { acknowledge } = await import('../alerts.ts')
@@ -64,7 +64,7 @@ function addChanging(cli: Cli, alerts: Command): void {
     .description('mute matching alerts for a while; they are still recorded')
     .argument('<matcher...>', 'name=value, name!=value, name=~pattern or name!~pattern; all of them must match')
     .requiredOption('--for <duration>', 'how long, such as 2h; it ends by itself')
-    .option('--comment <text>', 'why')
+    .option('--comment <text>', 'the reason for the silence')
     .action(async (matchers: string[], options) => {
       const { silence } = await import('../alerts.ts')
       cli.end(await silence(cli, matchers, options))
@@ -72,7 +72,7 @@ function addChanging(cli: Cli, alerts: Command): void {
   alerts
     .command('silences')
     .description('list active silences')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .action(async (options) => {
       const { listSilences } = await import('../alerts.ts')
       cli.end(await listSilences(cli, options))
@@ -80,7 +80,7 @@ function addChanging(cli: Cli, alerts: Command): void {
   alerts
     .command('unsilence')
     .description('end a silence now; alerts that are still firing are sent')
-    .argument('<id>', 'the number of the silence', number)
+    .argument('<id>', 'the ID of the silence', number)
     .action(async (id: number) => {
       const { unsilence } = await import('../alerts.ts')
       cli.end(await unsilence(cli, id))
@@ -93,7 +93,7 @@ function addOutbox(cli: Cli, alerts: Command): void {
     .description('list dead letters: messages that were rejected permanently or expired undelivered')
     .option('--channel <name>', CHANNEL)
     .option('--limit <count>', 'at most this many, newest first', numberArgument(1, 1000), 100)
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .action(async (options) => {
       const { listDead } = await import('../alerts.ts')
       cli.end(await listDead(cli, options))
@@ -101,8 +101,8 @@ function addOutbox(cli: Cli, alerts: Command): void {
   alerts
     .command('replay')
     .description('put dead letters back into the queue')
-    .argument('[id...]', 'their IDs', numbers)
-    .option('--channel <name>', 'all of this channel')
+    .argument('[id...]', 'the IDs of the dead letters', numbers)
+    .option('--channel <name>', 'all dead letters of this channel')
     .option('--all', 'all dead letters')
     .action(async (ids: readonly number[], options) => {
       const { replay } = await import('../alerts.ts')
@@ -114,8 +114,8 @@ function addProving(cli: Cli, alerts: Command): void {
   alerts
     .command('test')
     .description('send a test message through each channel; exits with 0 only if all accept it')
-    .option('--channel <name>', 'only through this one')
-    .option('--json', 'as JSON')
+    .option('--channel <name>', 'test only this channel')
+    .option('--json', 'print JSON')
     .action(async (options) => {
       const { testChannels } = await import('../alerts.ts')
       cli.end(await testChannels(cli, options))
@@ -123,8 +123,8 @@ function addProving(cli: Cli, alerts: Command): void {
   alerts
     .command('drill')
     .description('send a test alert along every delivery path; exits with 0 only if it arrives')
-    .option('--channel <name>', 'only along this one')
-    .option('--json', 'as JSON')
+    .option('--channel <name>', 'test only this channel')
+    .option('--json', 'print JSON')
     .action(async (options) => {
       const { drill } = await import('../alerts.ts')
       cli.end(await drill(cli, options))

@@ -17,9 +17,9 @@ Without a running watchdog it checks the clusters directly, and cannot report on
 
 export function auditCommand(cli: Cli): Command {
   return new Command('audit')
-    .description('what would reset a node, what the next loss costs, and what alerting depends on')
+    .description('check the clusters for fencing risks, thin quorum and weak points in alerting')
     .option('--all', 'also explain findings of severity info')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .option('--offline', 'do not contact a running watchdog; audit directly from the configuration')
     .addHelpText('after', EPILOGUE)
     .action(async (options: Options) => cli.end(await audit(cli, options)))

@@ -9,12 +9,10 @@ type Options = { readonly watch?: boolean; readonly json?: boolean }
 
 export function clusterCommand(cli: Cli): Command {
   return new Command('cluster')
-    .description(
-      'a Proxmox cluster on one screen: nodes, quorum and its margin, HA, guests, storage, replication, tasks',
-    )
-    .argument('[name]', 'only this one')
+    .description('show the nodes, quorum, HA, guests, storage, replication and tasks of a Proxmox cluster')
+    .argument('[name]', 'show only this cluster')
     .option('-w, --watch', 'refresh every second, until Ctrl-C')
-    .option('--json', 'as JSON; with --watch one line per refresh')
+    .option('--json', 'print JSON; with --watch one line per refresh')
     .addHelpText('after', '\nExamples:\n  proxmox-watchdog cluster\n  proxmox-watchdog cluster home --watch')
     .action(async (name: string | undefined, options: Options) => cli.end(await cluster(cli, name, options)))
 }

@@ -5,22 +5,22 @@ import type { Exit } from '../exit-codes.ts'
 type CheckOptions = { readonly strict?: boolean; readonly devices?: boolean }
 
 export function configCommand(cli: Cli): Command {
-  const config = new Command('config').description('the configuration: what is wrong, what is risky, what is in force')
+  const config = new Command('config').description('check, show or reload the configuration')
   config
     .command('check')
-    .description('say what is wrong or risky; exits with 0 only if nothing is wrong')
+    .description('report errors and risks in the configuration; exits with 0 only if there are no errors')
     .argument('[file]', 'default: --config, or the file that the watchdog would use')
     .option('--strict', 'treat risks and warnings as errors')
     .option('--devices', 'ask the power devices for the names, states and faults of their outlets; nothing is switched')
     .action(async (file: string | undefined, options: CheckOptions) => cli.end(await check(cli, file, options)))
   config
     .command('show')
-    .description('what would be in force, file and environment together, with every default; secrets as references')
+    .description('print the effective configuration, including the environment and defaults; secrets stay references')
     .argument('[file]')
     .action(async (file: string | undefined) => cli.end(await show(cli, file)))
   config
     .command('schema')
-    .description('the JSON Schema of the file, for editors')
+    .description('print the JSON Schema of the configuration file, for editors')
     .action(async () => {
       const { schemaText } = await import('../../app/configuration/texts.ts')
       cli.terminal.raw(schemaText())
@@ -28,7 +28,7 @@ export function configCommand(cli: Cli): Command {
     })
   config
     .command('reload')
-    .description('have the running watchdog read its configuration again, as SIGHUP does')
+    .description('make the running watchdog reload its configuration, as SIGHUP does')
     .action(async () => cli.end(await reload(cli)))
   return config
 }

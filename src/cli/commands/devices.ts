@@ -4,10 +4,10 @@ import type { Exit } from '../exit-codes.ts'
 import { giveOrder } from '../orders.ts'
 
 export function devicesCommand(cli: Cli): Command {
-  const devices = new Command('devices').description('the power devices themselves')
+  const devices = new Command('devices').description('manage power devices')
   devices
     .command('accept')
-    .description('accept the device that answers now in place of the pinned one, after it was replaced')
+    .description('trust a replacement device instead of the pinned one')
     .argument('<device>')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (device: string, options: { yes?: boolean }) => cli.end(await accept(cli, device, options)))

@@ -12,7 +12,7 @@ export function deviceOptions(command: Command): Command {
   return command
     .option('--driver <name>', 'the kind of device, such as shelly or tasmota; for an address, kasa by default')
     .option('--username <name>', 'the login; for Kasa the TP-Link account (or KASA_USERNAME)')
-    .option('--port <port>', 'TCP port, where it is not the usual one', port)
+    .option('--port <port>', 'TCP port, if it is not the default', port)
     .option('--legacy-port <port>', 'TCP port of the legacy Kasa protocol', port)
     .option('--set <key=value>', 'any other setting of the driver, such as timeout=10s; may be repeated', collect)
     .addHelpText(
@@ -23,10 +23,10 @@ export function deviceOptions(command: Command): Command {
 
 export function discoverCommand(cli: Cli): Command {
   const discover = new Command('discover')
-    .description('list the outlets of a power device; without an address, what answers on the local network')
+    .description('list the outlets of a power device; without an address, search the local network')
     .argument('[address]')
-    .option('--wait <duration>', 'how long to listen for answers of the network', '3s')
-    .option('--json', 'as JSON')
+    .option('--wait <duration>', 'how long to wait for devices to respond', '3s')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog discover\n  proxmox-watchdog discover 192.168.1.205\n  proxmox-watchdog discover 192.168.1.206 --driver shelly',
@@ -88,7 +88,7 @@ async function network(cli: Cli, options: Options): Promise<Exit> {
   for (const trouble of found.troubles) terminal.err(trouble)
   if (found.devices.length === 0) {
     terminal.out(
-      'No power device answers on the local network. Not all announce themselves: try its address and --driver.',
+      'No power device was found on the local network. Some do not announce themselves: try again with an address and --driver.',
     )
     return 'no'
   }

@@ -19,13 +19,16 @@ const RETRY_MS = 1_000
 
 export function eventsCommand(cli: Cli): Command {
   return new Command('events')
-    .description('what happened, and why')
+    .description('show the event history')
     .option('--host <host>', 'only for this host')
     .option('--code <code>', 'only with this code, such as cycle-begun (docs/codes.md)')
-    .option('--since <time>', 'only from then on: 2h, "yesterday 22:00" or 2025-03-01T12:00, as for `history`')
+    .option(
+      '--since <time>',
+      'only events since this time: 2h, "yesterday 22:00" or 2025-03-01T12:00, as for `history`',
+    )
     .option('--limit <count>', 'at most this many', numberArgument(1, MAX_EVENTS), 50)
     .option('-f, --follow', 'keep printing new events, until Ctrl-C')
-    .option('--json', 'one JSON object a line')
+    .option('--json', 'one JSON object per line')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog events --host pve2 --since 2h\n  proxmox-watchdog events --follow',

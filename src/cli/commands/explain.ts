@@ -6,10 +6,10 @@ type Options = { readonly all?: boolean; readonly json?: boolean }
 
 export function explainCommand(cli: Cli): Command {
   return new Command('explain')
-    .description('explain the state of a host: what happens next and when, the guards that hold, the evidence')
+    .description('explain the state of a host, what happens next, and what is blocking a power cycle')
     .argument('<host>')
-    .option('--all', 'list every guard, including those that do not hold')
-    .option('--json', 'as JSON')
+    .option('--all', 'list every guard, including those that are not blocking')
+    .option('--json', 'print JSON')
     .action(async (host: string, options: Options) => cli.end(await explain(cli, host, options)))
 }
 

@@ -16,13 +16,13 @@ type Options = {
 
 export function guestsCommand(cli: Cli): Command {
   return new Command('guests')
-    .description('the guests of the Proxmox clusters: where they run, whether they should, locks, HA, tags, backups')
+    .description('list the Proxmox guests with their node, state, locks, HA state, tags and backups')
     .option('--cluster <name>', 'only for this cluster')
     .option('--all', 'include templates in --json')
     .option('--node <name>', 'only on this node')
     .option('--tag <tag>', 'only with this tag')
     .option('--down', 'only guests that are stopped or in an unknown state')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog guests --down\n  proxmox-watchdog guests --node pve2 --tag prod',

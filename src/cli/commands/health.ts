@@ -4,8 +4,8 @@ import type { Exit } from '../exit-codes.ts'
 
 export function healthCommand(cli: Cli): Command {
   return new Command('health')
-    .description('whether the watchdog itself is healthy; exits with 0 only if it is')
-    .option('--json', 'as JSON')
+    .description('check whether the watchdog itself is healthy; exits with 0 only if it is')
+    .option('--json', 'print JSON')
     .option('--answers', 'exits with 0 if it responds at all, since a restart would not fix other problems')
     .action(async (options: Options) => cli.end(await health(cli, options)))
 }
@@ -27,7 +27,7 @@ async function health(cli: Cli, options: Options): Promise<Exit> {
   }
   const { count, span } = await import('../../api/words/format.ts')
   const last = value.lastRound === undefined ? 'no round yet' : `last round ${span(value.lastRound.agoMs)} ago`
-  const lag = `${Math.round(value.loopLagMs)} ms late`
+  const lag = `event loop lag ${Math.round(value.loopLagMs)} ms`
   const words = healthy ? 'Healthy' : value.live ? 'Alive, not ready' : 'Unhealthy'
   cli.terminal.out(`${words}: ${count(value.rounds, 'round')}, ${value.lateRounds} late; ${last}, ${lag}.`)
   for (const reason of value.reasons) cli.terminal.out(`  ${reason}`)

@@ -31,14 +31,14 @@ const TIMEOUT_MS = 40_000
 export function historyCommand(cli: Cli): Command {
   return new Command('history')
     .description('chart a metric from the history that Proxmox keeps')
-    .addArgument(new Argument('[metric]', 'which one; by default they are listed').choices(HISTORY_METRICS))
+    .addArgument(new Argument('[metric]', 'the metric to chart; omit it to list the metrics').choices(HISTORY_METRICS))
     .argument('[target]', 'a node, a guest by number or name, or storage/NODE/NAME; by default the whole cluster')
     .option('--at <time>', 'around this time')
     .option('--from <time>', 'from this time')
     .option('--to <time>', 'to this time')
     .option('--max', 'the highest value of each interval, not its average')
-    .option('--cluster <name>', 'of this cluster, where there are several')
-    .option('--json', 'as JSON')
+    .option('--cluster <name>', 'the cluster to use, if there are several')
+    .option('--json', 'print JSON')
     .addOption(new Option('--ascii', 'draw with plain characters'))
     .addHelpText('after', EXAMPLES)
     .action(async (metric: string | undefined, target: string | undefined, options: Options) =>
@@ -47,10 +47,10 @@ export function historyCommand(cli: Cli): Command {
 }
 
 const METRICS: Readonly<Record<(typeof HISTORY_METRICS)[number], string>> = {
-  cpu: 'how busy the processors were',
+  cpu: 'CPU usage',
   mem: 'memory in use',
-  disk: 'how full the disks of nodes and storages were; of guests what was read and written',
-  net: 'network, in and out',
+  disk: 'disk usage of nodes and storages; disk reads and writes of guests',
+  net: 'network traffic, in and out',
   load: 'load average; nodes only',
 }
 

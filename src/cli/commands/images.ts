@@ -21,13 +21,15 @@ export function imagesCommand(cli: Cli): Command {
   const images = new Command('images').description('check the container images that your files refer to')
   images
     .command('check')
-    .description('ask the registries for each image; exits with 1 if one is missing, else with 69 if it cannot tell')
+    .description(
+      'ask the registries for each image; exits with 1 if one is missing, or with 69 if one could not be checked',
+    )
     .argument('[path...]', 'files and folders; by default this folder, or with --config those of `images:`')
     .option('--updates', 'also look for newer versions and digests')
-    .option('--ignore <pattern>', 'leave out these images or files; * stands for any text (repeatable)', collect)
+    .option('--ignore <pattern>', 'leave out these images or files; * matches any text (repeatable)', collect)
     .option('--plain-http <registry>', 'ask this registry without TLS (repeatable)', collectHost)
     .option('--all', 'also list the images that exist, and the references that were skipped')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
       "\nExamples:\n  proxmox-watchdog images check kubernetes/ compose.yaml\n  proxmox-watchdog images check --updates --ignore 'registry.lan/*'",

@@ -16,15 +16,15 @@ type Options = DeviceOptions & {
 export function initCommand(cli: Cli): Command {
   const init = new Command('init')
     .description('write a commented configuration for a power device, in mode dry-run')
-    .argument('<address>', 'of the device; `discover` finds it')
-    .option('-o, --output <file>', 'must not exist yet; - for standard output', 'proxmox-watchdog.yaml')
+    .argument('<address>', 'the address of the device, as `discover` finds it')
+    .option('-o, --output <file>', 'the file to create; - for standard output', 'proxmox-watchdog.yaml')
     .option(
       '--host <alias=address>',
-      'the address of the host on the outlet of this alias, or NAME=ADDRESS@OUTLET; may be repeated',
+      'the address of the host plugged into the outlet with this alias, or NAME=ADDRESS@OUTLET; may be repeated',
       collect,
       [],
     )
-    .option('--wake-on-lan <name=mac>', 'for a host that stays off when its power returns; may be repeated', collect)
+    .option('--wake-on-lan <name=mac>', 'wake a host that stays off when its power returns; may be repeated', collect)
     .option('--gateway <address>', 'the reference target; by default the default gateway of this machine')
     .addHelpText(
       'after',
@@ -42,7 +42,7 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   if (options.output !== '-' && existsSync(options.output)) {
     return fail(cli, {
       exit: 'cannotCreate',
-      sentence: `${options.output} exists already, and is not overwritten. Name another with --output.`,
+      sentence: `${options.output} exists already, and is not overwritten. Choose another file with --output.`,
     })
   }
   const wrong = options.host.find((text) => !HOST.test(text))
@@ -67,7 +67,8 @@ async function initialise(cli: Cli, address: string, options: Options): Promise<
   const { setup } = found
   const devices = devicesOf(cli, found, hosts)
   if (devices.length === 0) {
-    const sentence = 'Say which switch feeds which host, with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
+    const sentence =
+      'Specify which switch powers which host with --host NAME=ADDRESS@OUTLET. `discover` lists the outlets.'
     return fail(cli, { exit: 'usage', sentence })
   }
   const text = renderInitialConfiguration({

@@ -7,7 +7,7 @@ const TIMEOUT_MS = 120_000
 
 export function inventoryCommand(cli: Cli): Command {
   return new Command('inventory')
-    .description('the guests as a dynamic inventory for Ansible, grouped by node, tag and kind')
+    .description('print the guests as a dynamic inventory for Ansible, grouped by node, tag and kind')
     .option('--list', 'all groups and hosts (the default)')
     .addOption(new Option('--host <name>', 'the variables of one host').conflicts('list'))
     .action(async ({ host }: { host?: string }) => cli.end(await inventory(cli, host)))

@@ -12,13 +12,13 @@ type LabRunOptions = {
 
 const MAX_PACE = 60
 const ON_HOST = {
-  hang: 'the kernel of a host dies: it draws power and answers nothing',
-  wedge: 'the kernel of a host answers, its userland does not',
-  'cut-net': 'a host loses its network',
-  partition: 'the cluster network of a node is cut; its API still answers',
-  rejoin: 'the cluster network of a node is restored',
-  heal: 'a host is healthy again',
-  shutdown: 'a host is shut down cleanly',
+  hang: 'hang the kernel of a host, so that it draws power but does not respond',
+  wedge: 'hang the services of a host while its kernel still responds',
+  'cut-net': 'disconnect a host from the network',
+  partition: 'cut the cluster network of a node; its API stays reachable',
+  rejoin: 'restore the cluster network of a node',
+  heal: 'make a host healthy again',
+  shutdown: 'shut a host down cleanly',
 } as const
 
 /** All names in the lab are lowercase. */
@@ -27,10 +27,13 @@ const inLowerCase = (name: string) => name.toLowerCase()
 /** Defines `lab`, which runs the lab. Its subcommands inject faults into a lab that is running in another terminal. */
 export function labCommand(cli: Cli): Command {
   const lab = new Command('lab')
-    .description('a simulated cluster and strip on loopback, and the real watchdog on them')
-    .option('--pace <factor>', `lab seconds in a real one, 1 to ${MAX_PACE} (default: 30, less on a slow machine)`)
+    .description('run the real watchdog against a simulated cluster and power strip')
+    .option(
+      '--pace <factor>',
+      `simulated seconds per real second, 1 to ${MAX_PACE} (default: 30, less on a slow machine)`,
+    )
     .option('--strip <kind>', 'the kind of power device, such as shelly or tasmota (default: kasa)')
-    .option('--no-tour', 'only start it, and wait for orders from another terminal')
+    .option('--no-tour', 'skip the tour and wait for commands from another terminal')
     .option('--stay', 'keep running after the tour until interrupted (the default on a terminal)')
     .addHelpText(
       'after',
@@ -68,28 +71,28 @@ export function labCommand(cli: Cli): Command {
 
 function stripCommand(cli: Cli): Command {
   return new Command('strip')
-    .description('the strip loses or regains its network; its outlets stay as they are')
+    .description('disconnect or reconnect the power strip; its outlets keep their state')
     .addArgument(new Argument('<how>').choices(['offline', 'online']))
     .action(async (how: 'offline' | 'online') => cli.end(await order(cli, { kind: `strip-${how}`, strip: 'strip' })))
 }
 
 function gatewayCommand(cli: Cli): Command {
   return new Command('gateway')
-    .description('the reference target stops responding, or responds again')
+    .description('take the reference target down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
     .action(async (how: 'down' | 'up') => cli.end(await order(cli, { kind: `gateway-${how}` })))
 }
 
 function mainsCommand(cli: Cli): Command {
   return new Command('mains')
-    .description('mains fails or is back: the UPS carries everything for about half an hour')
+    .description('cut or restore mains power; the UPS lasts about half an hour')
     .addArgument(new Argument('<how>').choices(['off', 'on']))
     .action(async (how: 'off' | 'on') => cli.end(await order(cli, { kind: `mains-${how}` })))
 }
 
 function batteryCommand(cli: Cli): Command {
   return new Command('battery')
-    .description('what is left in the battery of the UPS')
+    .description('set the battery charge of the UPS')
     .addArgument(new Argument('<percent>').argParser(numberArgument(0, 100)))
     .action(async (percent: number) => cli.end(await order(cli, { kind: 'set-battery', ups: 'ups', percent })))
 }
@@ -98,7 +101,7 @@ const UPS_FAULTS = ['no-reply', 'stale', 'driver-gone', 'fsd', 'heard', 'silent'
 
 function upsCommand(cli: Cli): Command {
   return new Command('ups')
-    .description('upsd stops responding, serves stale data, loses its driver, orders a forced shutdown, or recovers')
+    .description('make upsd stop responding, serve stale data, lose its driver, force a shutdown, or recover')
     .addArgument(new Argument('<how>', '`silent` is the former name of `no-reply`').choices(UPS_FAULTS))
     .action(async (how: (typeof UPS_FAULTS)[number]) =>
       cli.end(await order(cli, { kind: `ups-${how === 'no-reply' ? 'silent' : how}`, ups: 'ups' })),
@@ -107,21 +110,21 @@ function upsCommand(cli: Cli): Command {
 
 function discordCommand(cli: Cli): Command {
   return new Command('discord')
-    .description('the channel in which alerts arrive is down, is rate-limited, or is up again')
+    .description('take the alert channel down, rate-limit it, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'ratelimit', 'up']))
     .action(async (how: 'down' | 'ratelimit' | 'up') => cli.end(await order(cli, { kind: `discord-${how}` })))
 }
 
 function qdeviceCommand(cli: Cli): Command {
   return new Command('qdevice')
-    .description("the cluster's outside vote goes or comes back")
+    .description('take the QDevice of the cluster down, or bring it back up')
     .addArgument(new Argument('<how>').choices(['down', 'up']))
     .action(async (how: 'down' | 'up') => cli.end(await order(cli, { kind: `qdevice-${how}` })))
 }
 
 function storageCommand(cli: Cli): Command {
   return new Command('storage')
-    .description('a storage of the cluster fills up, or has room again')
+    .description('fill up a storage of the cluster, or free it again')
     .argument('<storage>', 'local or nas', inLowerCase)
     .addArgument(new Argument('<how>').choices(['full', 'freed']))
     .action(async (storage: string, how: 'full' | 'freed') =>
@@ -131,8 +134,8 @@ function storageCommand(cli: Cli): Command {
 
 function guestCommand(cli: Cli): Command {
   return new Command('guest')
-    .description('a guest stops or starts, as if somebody had done that in Proxmox; or its kernel hangs')
-    .argument('<guest>', 'its name or number', inLowerCase)
+    .description('stop or start a guest as if from Proxmox, or hang its kernel')
+    .argument('<guest>', 'the name or ID of the guest', inLowerCase)
     .addArgument(new Argument('<how>').choices(['stop', 'start', 'hang']))
     .action(async (guest: string, how: 'stop' | 'start' | 'hang') =>
       cli.end(await order(cli, { kind: `guest-${how}`, guest })),
@@ -141,20 +144,20 @@ function guestCommand(cli: Cli): Command {
 
 function backupCommand(cli: Cli): Command {
   return new Command('backup')
-    .description('the backup of every guest runs now, and fails or works; so do those that follow')
+    .description('back up every guest now, and make this and later backups fail or succeed')
     .addArgument(new Argument('<how>').choices(['fail', 'ok']))
     .action(async (how: 'fail' | 'ok') => cli.end(await order(cli, { kind: `backup-${how}` })))
 }
 
 function updatesCommand(cli: Cli): Command {
   return new Command('new-updates')
-    .description('a new kernel and a security update are released, so that there is something to update again')
+    .description('release a new kernel and a security update for the hosts to install')
     .action(async () => cli.end(await order(cli, { kind: 'new-updates' })))
 }
 
 function hangRebootCommand(cli: Cli): Command {
   return new Command('hang-reboot')
-    .description('the next reboot of a host hangs in its kernel, until the watchdog power-cycles it')
+    .description('make the next reboot of a host hang until the watchdog power-cycles it')
     .argument('<host>', '', inLowerCase)
     .action(async (host: string) => cli.end(await order(cli, { kind: 'break-boot', host, boots: 1 })))
 }

@@ -3,7 +3,7 @@ import type { Cli } from '../cli.ts'
 import { giveOrder } from '../orders.ts'
 
 export function lockoutCommand(cli: Cli): Command {
-  const lockout = new Command('lockout').description('hosts that have reached their limit of power cycles')
+  const lockout = new Command('lockout').description('manage hosts that have reached their limit of power cycles')
   lockout
     .command('clear')
     .description('let the watchdog try again; resets the count of power cycles in this outage')

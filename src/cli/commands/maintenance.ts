@@ -8,11 +8,11 @@ type Options = { readonly for?: string; readonly end?: boolean; readonly reason:
 
 export function maintenanceCommand(cli: Cli): Command {
   return new Command('maintenance')
-    .description('watch a host without power-cycling it, while somebody works on it')
+    .description('put a host into maintenance, so that it is monitored but not power-cycled')
     .argument('<host>')
     .option('--for <duration>', 'how long, such as 2h; it ends by itself')
-    .option('--end', 'end it now')
-    .option('--reason <text>', 'recorded in the event history', 'by hand')
+    .option('--end', 'end the maintenance now')
+    .option('--reason <text>', 'the reason to record in the event history', 'by hand')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog maintenance pve3 --for 2h --reason "new disk"\n  proxmox-watchdog maintenance pve3 --end',

@@ -19,22 +19,24 @@ type DisarmOptions = {
 const TIMEOUT_MS = 60_000
 
 export function nodeWatchdogCommand(cli: Cli): Command {
-  const command = new Command('node-watchdog').description('the watchdog of a Proxmox node, by which it resets itself')
+  const command = new Command('node-watchdog').description(
+    'inspect, disarm or arm the watchdog that a Proxmox node uses to fence itself',
+  )
   command
     .command('status')
-    .description('who holds it, who feeds it, what would reset the node now')
+    .description('show which processes hold and feed the watchdog, and what would reset the node')
     .argument('<node>')
     .option('--cluster <name>', 'if several clusters have a node of this name')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .action(async (node: string, options: StatusOptions) => cli.end(await status(cli, node, options)))
   command
     .command('disarm')
     .description('disarm HA in its cluster for a while, or stop the watchdog of the node permanently')
     .argument('<node>')
-    .option('--for <duration>', 'armed again after this, such as 2h, even after a crash')
+    .option('--for <duration>', 'arm it again after this time, such as 2h, even after a crash')
     .option('--for-good', 'also stop watchdog-mux of the node and keep it from coming back; needs ssh')
     .option('--mode <mode>', 'what happens to HA services: freeze or ignore', 'freeze')
-    .option('--reason <text>', 'recorded in the event history')
+    .option('--reason <text>', 'the reason to record in the event history')
     .option('--accept-quorum-loss', 'proceed even if an accidental reset of the node would cost quorum')
     .option('--cluster <name>', 'if several clusters have a node of this name')
     .option('-y, --yes', 'do not ask for confirmation')
@@ -42,7 +44,7 @@ export function nodeWatchdogCommand(cli: Cli): Command {
     .action(async (node: string, options: DisarmOptions) => cli.end(await disarm(cli, node, options)))
   command
     .command('arm')
-    .description('arm it again, and verify that it is armed')
+    .description('arm the watchdog of the node again, and verify the result')
     .argument('<node>')
     .option('--cluster <name>', 'if several clusters have a node of this name')
     .action(async (node: string, options: { cluster?: string }) => cli.end(await arm(cli, node, options.cluster)))

@@ -10,7 +10,7 @@ const CHANGES = [
 
 export function nodesCommand(cli: Cli): Command {
   const nodes = new Command('nodes')
-    .description('the package on the Proxmox nodes: boot gate, network rescue, gauges, witnesses')
+    .description('manage the node package, which adds a boot gate, network rescue, metrics and crash logs')
     .addHelpText(
       'after',
       '\nThese commands use SSH and need no running watchdog.\n\nExamples:\n  proxmox-watchdog nodes install --all\n  proxmox-watchdog nodes status pve2',
@@ -20,14 +20,14 @@ export function nodesCommand(cli: Cli): Command {
   for (const [verb, description] of CHANGES) {
     command(verb, description)
       .option('--dry-run', 'only show the diff')
-      .option('-y, --yes', 'do not ask')
+      .option('-y, --yes', 'do not ask for confirmation')
       .action(async (names: string[], options: NodesOptions) => {
         const { changeNodes } = await import('../node-package.ts')
         cli.end(await changeNodes(cli, verb, names, options))
       })
   }
   command('status', 'show each part of the package, by default on every node; exits with 0 if all is ok')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .action(async (names: string[], options: NodesOptions) => {
       const { showNodes } = await import('../node-package.ts')
       cli.end(await showNodes(cli, names, options))

@@ -12,14 +12,16 @@ Examples:
   proxmox-watchdog outlets off pve3 --for 2h --reason "new disk"
   proxmox-watchdog outlets cycle strip/4 --protected --yes
 
-Each of them says what will happen and asks first. cycle and verify print every step, and their exit code gives the
+Each switching command asks for confirmation first. cycle and verify print every step, and their exit code gives the
 result (docs/exit-codes.md). Ctrl-C only stops the output: the watchdog completes the power operation.`
 
 export function outletsCommand(cli: Cli): Command {
-  const outlets = new Command('outlets').description('see and switch outlets by hand').addHelpText('after', EXAMPLES)
+  const outlets = new Command('outlets')
+    .description('list outlets and switch them manually')
+    .addHelpText('after', EXAMPLES)
   refuseWords(outlets, outlets.command('list', { isDefault: true }))
-    .description('every outlet: what it feeds, its state and power, and whether it is protected')
-    .option('--json', 'as JSON')
+    .description('list every outlet with its host, state, power draw and protection')
+    .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => {
       const { listOutlets } = await import('../outlets/outlets.ts')
       cli.end(await listOutlets(cli, options))
@@ -29,7 +31,7 @@ export function outletsCommand(cli: Cli): Command {
     .option('--for <duration>', 'turn it on again after this, such as 2h')
     .option('--until-released', 'keep it off until `outlets on`')
   switching(cli, outlets, 'cycle', 'turn off, wait, and turn on').option('--hold <duration>', 'how long it stays off')
-  switching(cli, outlets, 'verify', 'a supervised cycle that proves which outlet feeds the host')
+  switching(cli, outlets, 'verify', 'run a supervised power cycle to confirm that the outlet powers the host')
   return outlets
 }
 
@@ -39,8 +41,8 @@ function switching(cli: Cli, outlets: Command, wanted: Wanted, description: stri
     .description(description)
     .argument('<target>', wanted === 'verify' ? 'a host' : TARGET)
     .option('-y, --yes', 'do not ask for confirmation')
-    .option('--protected', 'even though the outlet is protected')
-    .option('--reason <text>', 'recorded in the event history', 'by hand')
+    .option('--protected', 'allow switching a protected outlet')
+    .option('--reason <text>', 'the reason to record in the event history', 'by hand')
     .action(async (target: string, options: SwitchOptions) => {
       const { switchOutlet } = await import('../outlets/outlets.ts')
       cli.end(await switchOutlet(cli, wanted, target, options))

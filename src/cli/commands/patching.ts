@@ -5,21 +5,21 @@ import type { Exit } from '../exit-codes.ts'
 type Options = { readonly json?: boolean }
 
 export function patchingCommand(cli: Cli): Command {
-  const command = new Command('patching').description('the runs of Ansible that patch the guests')
+  const command = new Command('patching').description('show the Ansible runs that patch the guests')
   command
     .command('status', { isDefault: true })
-    .description('the current or last run, guest by guest')
-    .option('--json', 'as JSON')
+    .description('show the current or last run, guest by guest')
+    .option('--json', 'print JSON')
     .action(async (options: Options) => cli.end(await show(cli, 'status', options)))
   command
     .command('history')
-    .description('the last runs')
-    .option('--json', 'as JSON')
+    .description('list recent runs')
+    .option('--json', 'print JSON')
     .action(async (options: Options) => cli.end(await show(cli, 'history', options)))
   command
     .command('failed')
     .description('record a run as failed unless it has ended; patch-guests does this when Ansible dies')
-    .argument('<run>', 'its ID')
+    .argument('<run>', 'the ID of the run')
     .argument('<reason>', 'one sentence for the summary')
     .action(async (run: string, reason: string) => cli.end(await failed(cli, run, reason)))
   return command

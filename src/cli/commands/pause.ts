@@ -11,7 +11,7 @@ export function pauseCommand(cli: Cli): Command {
     .description('start no new power cycles, for one host or all; those in progress are completed')
     .argument('[host]', 'default: every host')
     .option('--for <duration>', 'resume automatically after this, such as 2h')
-    .option('--reason <text>', 'recorded in the event history', 'by hand')
+    .option('--reason <text>', 'the reason to record in the event history', 'by hand')
     .addHelpText(
       'after',
       '\nA pause does not stop the shutdown of hosts in a power failure; `ups postpone` delays that.\n\nExamples:\n  proxmox-watchdog pause --for 2h --reason "moving the rack"\n  proxmox-watchdog pause pve2',

@@ -4,9 +4,9 @@ import type { Exit } from '../exit-codes.ts'
 
 export function planCommand(cli: Cli): Command {
   return new Command('plan')
-    .description('what the watchdog would do in a situation, offline: nothing is probed or switched')
-    .argument('<file>', 'a situation as `state export` writes it; - for standard input')
-    .option('--json', 'as JSON')
+    .description('show what the watchdog would do in an exported situation, without probing or switching anything')
+    .argument('<file>', 'a file written by `state export`; - for standard input')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
       '\nExamples:\n  proxmox-watchdog state export night.json && proxmox-watchdog plan night.json\n  proxmox-watchdog state export | proxmox-watchdog plan -',

@@ -11,7 +11,7 @@ type RoleOptions = {
 }
 
 export function proxmoxCommand(cli: Cli): Command {
-  const proxmox = new Command('proxmox').description('access to the Proxmox clusters: what is needed, what is missing')
+  const proxmox = new Command('proxmox').description('set up and check access to the Proxmox clusters')
   proxmox
     .command('role')
     .description(
@@ -22,18 +22,18 @@ export function proxmoxCommand(cli: Cli): Command {
       'views, agent, journals, updates, start-missed, guest-resets, guest-watchdog, guest-recover, node-watchdog, power, ceph-flags, host-updates; or all, which leaves out guest-resets and guest-watchdog',
     )
     .option('--user <user@realm>', 'the user to create', 'watchdog@pve')
-    .option('--token <name>', 'its token', 'watchdog')
+    .option('--token <name>', 'the name of the token to create', 'watchdog')
     .option('--no-token', 'for a user that logs in with a password')
     .option('--pve <version>', 'major version of Proxmox VE', '9')
     .addHelpText(
       'after',
-      '\nWithout --features those that the configuration asks for, else views, agent and journals.\n\nExamples:\n  proxmox-watchdog proxmox role\n  proxmox-watchdog proxmox role --features views,journals,node-watchdog | ssh root@pve1 sh',
+      '\nBy default it grants the features that the configuration needs, or else views, agent and journals.\n\nExamples:\n  proxmox-watchdog proxmox role\n  proxmox-watchdog proxmox role --features views,journals,node-watchdog | ssh root@pve1 sh',
     )
     .action(async (options: RoleOptions) => cli.end(await role(cli, options)))
   proxmox
     .command('check')
     .description('check each endpoint of each cluster and list missing privileges; exits with 0 if all is ok')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .action(async (options: { json?: boolean }) => cli.end(await check(cli, options)))
   return proxmox
 }
@@ -94,7 +94,7 @@ async function check(cli: Cli, options: { readonly json?: boolean }): Promise<Ex
   const configured = configuredClusters(loaded.configuration)
   if (configured.length === 0) {
     const sentence =
-      'No Proxmox cluster is configured: `proxmox-watchdog proxmox role` prints how to make a token for one.'
+      'No Proxmox cluster is configured: `proxmox-watchdog proxmox role` prints the commands that create a token for one.'
     return fail(cli, { exit: 'configuration', sentence })
   }
   const { checkCluster } = await import('../../app/proxmox/check.ts')

@@ -12,10 +12,10 @@ const EXIT_OF = {
 
 export function runCommand(cli: Cli): Command {
   return new Command('run')
-    .description('watch the configured hosts until asked to stop (SIGTERM); SIGHUP reads the configuration again')
+    .description('monitor the configured hosts until SIGTERM; SIGHUP reloads the configuration')
     .addHelpText(
       'after',
-      '\nExamples:\n  proxmox-watchdog run --config /etc/proxmox-watchdog/config.yaml\n  proxmox-watchdog run --state-directory ./state     # a first look as an ordinary user\n  KASA_IP=192.168.1.205 KASA_USERNAME=me@example.com KASA_PASSWORD=... HOSTS=pve1=192.168.1.105@0 proxmox-watchdog run',
+      '\nExamples:\n  proxmox-watchdog run --config /etc/proxmox-watchdog/config.yaml\n  proxmox-watchdog run --state-directory ./state     # try it as an ordinary user\n  KASA_IP=192.168.1.205 KASA_USERNAME=me@example.com KASA_PASSWORD=... HOSTS=pve1=192.168.1.105@0 proxmox-watchdog run',
     )
     .action(async () => cli.end(await run(cli)))
 }

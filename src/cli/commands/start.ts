@@ -8,7 +8,10 @@ import { run } from './run.ts'
 export function startCommand(cli: Cli): Command {
   return new Command('start')
     .description('run the watchdog if a file or the environment configures it; otherwise start the lab')
-    .option('--strip <kind>', 'start the lab, whatever is configured, with this kind of power device, such as shelly')
+    .option(
+      '--strip <kind>',
+      'ignore the configuration and start the lab with this kind of power device, such as shelly',
+    )
     .action(async ({ strip }: { strip?: string }) => cli.end(await start(cli, strip)))
 }
 

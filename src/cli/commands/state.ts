@@ -6,16 +6,16 @@ import type { Exit } from '../exit-codes.ts'
 const BACKUP_TIMEOUT_MS = 10 * 60_000
 
 export function stateCommand(cli: Cli): Command {
-  const state = new Command('state').description('the state of the watchdog as files')
+  const state = new Command('state').description('back up or export the state of the watchdog')
   state
     .command('backup')
-    .description('write a consistent copy of the state, as the user of the watchdog, while it runs')
-    .argument('<file>', 'must not exist yet')
+    .description('make the running watchdog write a consistent copy of its state, as its own user')
+    .argument('<file>', 'the file to create')
     .action(async (file: string) => cli.end(await backup(cli, file)))
   state
     .command('export')
-    .description('write the situation as JSON, which `plan FILE` reads; it holds no secret')
-    .argument('[file]', 'must not exist yet; by default standard output')
+    .description('write the current situation as JSON for `plan FILE`; it contains no secrets')
+    .argument('[file]', 'the file to create; by default standard output')
     .action(async (file: string | undefined) => cli.end(await exportTo(cli, file)))
   return state
 }
@@ -28,7 +28,7 @@ async function backup(cli: Cli, file: string): Promise<Exit> {
   const reply = await found.client.call('backup', { body: { file: resolve(file) }, timeoutMs: BACKUP_TIMEOUT_MS })
   if (!reply.ok) return fail(cli, reply.exit === 'no' ? { ...reply, exit: 'cannotCreate' } : reply)
   cli.terminal.out(`The state was copied to ${reply.value.file}.`)
-  cli.terminal.err('To come back on a new machine you also need these, which the copy does not hold:')
+  cli.terminal.err('To restore it on a new machine you also need the following, which the backup does not include:')
   for (const line of await leftOut(dirname(found.client.path))) cli.terminal.err(`  - ${line}`)
   return 'ok'
 }

@@ -4,7 +4,9 @@ import type { Exit } from '../exit-codes.ts'
 
 export function uninstallCheckCommand(cli: Cli): Command {
   return new Command('uninstall-check')
-    .description('check whether the watchdog has left an outlet off or a timer armed; exits with 0 only if not')
+    .description(
+      'check whether the watchdog has left an outlet off or a timer armed; exits with 0 if it is safe to remove',
+    )
     .addHelpText('after', '\nWithout a running watchdog it reads the stored state and the breadcrumbs.')
     .action(async () => cli.end(await uninstallCheck(cli)))
 }
@@ -24,7 +26,7 @@ async function uninstallCheck(cli: Cli): Promise<Exit> {
     cli.terminal.out('Nothing is off because of the watchdog, and none of its timers is armed: it can be removed.')
     return 'ok'
   }
-  cli.terminal.out('Not yet: this would be left behind.')
+  cli.terminal.out('Do not remove the watchdog yet. It would leave this behind:')
   for (const thing of left.things) cli.terminal.out(`  ${thing}`)
   return 'no'
 }

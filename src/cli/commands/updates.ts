@@ -4,10 +4,10 @@ import type { UpdateFlags } from '../updates.ts'
 
 const NOW = ['--now', 'do not wait for a window'] as const
 const NO_WAIT = ['--no-wait', 'return once the request is accepted'] as const
-const YES = ['-y, --yes', 'do not ask'] as const
+const YES = ['-y, --yes', 'do not ask for confirmation'] as const
 
 const HELP = `
-The watchdog carries an update on by itself: Ctrl-C only stops following it. run and resume exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is away for 30 minutes. For guests, see \`patching\`.
+The update runs in the watchdog, so Ctrl-C only stops the output. run and resume exit with 1 if the update stops, is paused or is aborted, and with 75 if the watchdog is unreachable for 30 minutes. For guests, see \`patching\`.
 
 Examples:
   proxmox-watchdog updates plan
@@ -35,14 +35,12 @@ export function updatesCommand(cli: Cli): Command {
       .option('--only <hosts...>', 'only these hosts, separated by spaces or commas')
       .option('--security-only', 'only packages from security repositories')
       .option(...NOW)
-  add('status', 'the current or last update: which host, which step, how long, what is left')
+  add('status', 'show the progress of the current or last update')
     .option('-w, --watch', 'redraw every second')
-    .option('--json', 'as JSON')
-  choosing(
-    add('plan', 'what an update would do, host by host and guest by guest; exits with 1 if anything speaks against it'),
-  )
+    .option('--json', 'print JSON')
+  choosing(add('plan', 'show what an update would do to each host and guest; exits with 1 if anything blocks it'))
     .option('--packages', 'list every package with its versions')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
   choosing(add('run', 'start an update and follow it'))
     .option(...YES)
     .option(...NO_WAIT)
@@ -53,6 +51,6 @@ export function updatesCommand(cli: Cli): Command {
   add('abort', 'put the current host back into service and end the update')
     .option('--force', 'end at once, and list what is left to undo by hand')
     .option(...YES)
-  add('history', 'the last updates').option('--json', 'as JSON')
+  add('history', 'list recent updates').option('--json', 'print JSON')
   return group
 }

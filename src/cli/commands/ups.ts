@@ -16,15 +16,15 @@ For upsmon.conf: NOTIFYCMD "/usr/bin/proxmox-watchdog ups notify". The message i
 now instead of at the next poll. Exits with 5 if the watchdog is not running.`
 
 export function upsCommand(cli: Cli): Command {
-  const ups = new Command('ups').description('UPSes, and what is done in a power failure')
+  const ups = new Command('ups').description('show and control the UPSes and the power failure plan')
   refuseWords(ups, ups.command('status', { isDefault: true }))
-    .description('each UPS, and any power failure in progress')
-    .option('--json', 'as JSON')
+    .description('show each UPS and any power failure in progress')
+    .option('--json', 'print JSON')
     .action(async (options: Options) => cli.end(await show(cli, options, 'renderUps')))
   ups
     .command('history')
-    .description('reports of past power failures')
-    .option('--json', 'as JSON')
+    .description('show the reports of past power failures')
+    .option('--json', 'print JSON')
     .action(async (options: Options) => cli.end(await show(cli, options, 'renderUpsHistory')))
   addPlan(ups, cli)
   addPostpone(ups, cli)
@@ -33,8 +33,8 @@ export function upsCommand(cli: Cli): Command {
   addChanging(ups, cli)
   ups
     .command('notify')
-    .description('read each UPS now; a NOTIFYCMD for upsmon')
-    .argument('[message...]', 'what upsmon says')
+    .description('poll each UPS now; use this as the NOTIFYCMD of upsmon')
+    .argument('[message...]', 'the message from upsmon, which is ignored')
     .addHelpText('after', NOTIFY_EPILOGUE)
     .action(async () => cli.end(await notify(cli)))
   return ups
@@ -55,13 +55,13 @@ function supposing(command: Command): Command {
     .option('--ups <name...>', 'only these UPSes lose mains (default: all)')
     .option('--mains-back-after <duration>', 'when mains returns (default: once everything is down)')
     .option('--runtime <duration>', 'battery runtime to assume (default: what the UPS reports)')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
 }
 
 function addPlan(ups: Command, cli: Cli): void {
   supposing(ups.command('plan'))
-    .description('what would happen if mains failed now, or how the current power failure continues')
-    .argument('[file]', 'a situation as `state export` writes it; - for standard input')
+    .description('show what would happen if mains failed now, or how the current power failure continues')
+    .argument('[file]', 'a file written by `state export`; - for standard input')
     .addHelpText('after', PLAN_EPILOGUE)
     .action(async (file: string | undefined, options: PlanOptions) => {
       const { planPowerFailure } = await import('../ups/plan.ts')
@@ -70,7 +70,7 @@ function addPlan(ups: Command, cli: Cli): void {
 }
 
 const POSTPONE_EPILOGUE = `
-Only the time on battery after which a stage begins is moved, and only as far as the battery allows. A low battery
+This delays only a stage that begins after a time on battery, and only as far as the battery allows. A low battery
 or a forced shutdown still shuts everything down at once. Exits with 1 if nothing can be postponed.
 
 Example:
@@ -80,7 +80,7 @@ function addPostpone(ups: Command, cli: Cli): void {
   ups
     .command('postpone')
     .description('delay the next stage of the current power failure')
-    .argument('<duration>', 'how much later it begins, such as 15m')
+    .argument('<duration>', 'how long to delay it, such as 15m')
     .addHelpText('after', POSTPONE_EPILOGUE)
     .action(async (text: string) => {
       const delay = await durationOf('ups postpone', text)
@@ -103,9 +103,9 @@ function addTest(ups: Command, cli: Cli): void {
     .command('test')
     .description('run the battery test of a UPS')
     .argument('[ups]', 'which UPS, if there are several')
-    .option('--deep', 'until the battery is low')
-    .option('--stop', 'end a test')
-    .option('--yes', 'do not ask')
+    .option('--deep', 'run a deep test, which lasts until the battery is low')
+    .option('--stop', 'stop a running test')
+    .option('--yes', 'do not ask for confirmation')
     .action(async (name: string | undefined, options: TestOptions) => {
       const { testBattery } = await import('../ups/control.ts')
       cli.end(await testBattery(cli, await named(cli, name), options))
@@ -129,7 +129,7 @@ function addChanging(ups: Command, cli: Cli): void {
     .command('fsd')
     .description('set forced shutdown (FSD) in upsd: everything on the UPS shuts down now')
     .argument('[ups]', 'which UPS, if there are several')
-    .option('--yes', 'do not ask')
+    .option('--yes', 'do not ask for confirmation')
     .addHelpText('after', '\nThe login needs `upsmon primary` or `actions = FSD` in upsd.users.')
     .action(async (name: string | undefined, options: { readonly yes?: boolean }) => {
       const { forceUpsShutdown } = await import('../ups/control.ts')

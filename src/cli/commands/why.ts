@@ -26,8 +26,8 @@ Examples:
 
 export function whyCommand(cli: Cli): Command {
   return new Command('why')
-    .description('why a Proxmox node rebooted: the cause, the lines that show it, and what evidence is missing')
-    .argument('[node]', 'its name, CLUSTER/NODE, or its configured host name')
+    .description('explain why a Proxmox node rebooted, with the supporting log lines and any missing evidence')
+    .argument('[node]', 'the node name, CLUSTER/NODE, or its configured host name')
     .option(
       '--boot <number>',
       'which reboot: -1 is the newest, -2 the one before, also in a journal of several boots',
@@ -37,7 +37,7 @@ export function whyCommand(cli: Cli): Command {
     .option('--journal <file>', 'work offline from the journal of the boot that ended; - for standard input')
     .option('--current <file>', 'with --journal: the journal of the next boot')
     .option('--netconsole <file>', 'with --journal: kernel messages received by netconsole')
-    .option('--json', 'as JSON')
+    .option('--json', 'print JSON')
     .addHelpText('after', EPILOGUE)
     .action(async (node: string | undefined, options: Options) => cli.end(await why(cli, node, options)))
 }

@@ -128,7 +128,7 @@ async function journalOf(file: string, max = 2): Promise<Result<Journal>> {
     return { ok: true, boots: lines, isCut: read.cut !== '' || PAGER_IN_THE_MIDDLE.test(last.trim()) }
   }
   const seen = first === undefined ? 'it is empty' : `it begins with “${shortened(first)}”`
-  return { ok: false, sentence: `${nameOf(file)} holds ${refusal ?? `no line of a journal: ${seen}`}. ${REMEDY}` }
+  return { ok: false, sentence: `${nameOf(file)} holds ${refusal ?? `no journal lines: ${seen}`}. ${REMEDY}` }
 }
 
 /** Matches a time of day near the start of a line, which suggests a log line. */

@@ -10,10 +10,10 @@ const MAX_LINE = 1024 * 1024
 
 /** Binary formats, identified by their magic bytes. */
 const NO_TEXT: readonly (readonly [string, (file: string) => string])[] = [
-  ['LPKSHHRH', (file) => `is journald’s own file, not a text: journalctl --file ${file} -o short-iso-precise`],
-  ['\u00fd7zXZ', (file) => `is compressed: xz -dc ${file}`],
-  ['(\u00b5/\u00fd', (file) => `is compressed: zstd -dc ${file}`],
-  ['BZh', (file) => `is compressed: bzip2 -dc ${file}`],
+  ['LPKSHHRH', (file) => `is a binary journal file; convert it with journalctl --file ${file} -o short-iso-precise`],
+  ['\u00fd7zXZ', (file) => `is compressed; unpack it with xz -dc ${file}`],
+  ['(\u00b5/\u00fd', (file) => `is compressed; unpack it with zstd -dc ${file}`],
+  ['BZh', (file) => `is compressed; unpack it with bzip2 -dc ${file}`],
 ]
 
 /**

@@ -115,7 +115,7 @@ type Details = { readonly protected?: boolean; readonly untilMs?: number | 'rele
 function foretell(status: Status, subject: Subject, wanted: Wanted, times: Details): string {
   const host = status.hosts.find(({ name }) => name === subject.host)
   const lines = switchedLines(subject.outlets, host, wanted)
-  for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Follow the cable first.`)
+  for (const { sentence } of host?.mapping.doubts ?? []) lines.push(`WARNING: ${sentence} Check the cabling first.`)
   if (subject.outlets.some((outlet) => outlet.protected)) {
     lines.push(
       times.protected === true

@@ -29,7 +29,12 @@ export function renderCheck(checked: Checked, deadMan: string, canvas: Canvas): 
   lines.push(wrap(`  A critical alert goes to ${waysWords(checked.critical)}.`, columns, '  '))
   if (checked.receiver !== undefined) {
     // The YAML is not wrapped, because that would make it invalid.
-    lines.push('', paint('bold', 'To paste into it, with a token for each relay:'), '', checked.receiver.trimEnd())
+    lines.push(
+      '',
+      paint('bold', 'Paste this into the file, with a token for each relay:'),
+      '',
+      checked.receiver.trimEnd(),
+    )
   }
   return lines.join('\n')
 }
@@ -57,7 +62,7 @@ function waysWords(ways: readonly Way[]): string {
   return ways
     .map(({ receiver, tellsSomebody, everyMs }) => {
       if (receiver === '') return 'nobody'
-      const remark = tellsSomebody ? `again every ${span(everyMs)}` : 'which notifies nobody'
+      const remark = tellsSomebody ? `repeated every ${span(everyMs)}` : 'which notifies nobody'
       return `${tame(receiver)} (${remark})`
     })
     .join(' and to ')

@@ -19,7 +19,7 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
   const passed = allGuards ? report.guards.filter(({ holds }) => !holds) : []
   const sections: (readonly [string, readonly string[]])[] = [
     [
-      'Guards that hold back a power cycle',
+      'Guards blocking a power cycle',
       holding.map(({ code, sentence }) => line(`${paint('yellow', code)}: ${sentence}`)),
     ],
     [
@@ -29,7 +29,7 @@ export function renderExplanation(report: HostReport, canvas: Canvas, allGuards 
     ['Evidence', evidence(report, inside).map((text) => `  ${text}`)],
     ['Power', powerSentences(report).map(line)],
     ['Requests', requestLines(report.requests).map(line)],
-    ['Guards that do not hold', passed.map(({ code, sentence }) => line(`${paint('dim', code)}: ${sentence}`))],
+    ['Guards that are not blocking', passed.map(({ code, sentence }) => line(`${paint('dim', code)}: ${sentence}`))],
   ]
   return [
     heading(report, canvas),

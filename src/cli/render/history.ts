@@ -84,8 +84,8 @@ function remarks({ reaches, firstDataS, missing, lines }: History): string[] {
       ? []
       : [
           firstDataS === undefined
-            ? 'The data of Proxmox do not reach back that far.'
-            : `The data do not reach back that far: they begin at ${shortTime(new Date(firstDataS * 1000).toISOString())}.`,
+            ? 'Proxmox has no data from that far back.'
+            : `Proxmox has no data from that far back: its data begins at ${shortTime(new Date(firstDataS * 1000).toISOString())}.`,
         ]
   return [...begin, ...missing]
 }

@@ -42,7 +42,7 @@ function endpointLines(endpoint: EndpointCheck, { paint, columns }: Canvas): str
 const TRUST = {
   fingerprint: 'fingerprint pinned',
   ca: 'CA pinned',
-  system: 'certificate checked by the usual authorities',
+  system: 'certificate checked against the system CAs',
   nothing: 'certificate not checked',
 } as const
 

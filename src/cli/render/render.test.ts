@@ -40,8 +40,8 @@ function daemonWith(state: State): FakeDaemon {
     sentence: 'Outlet strip/1 is off and is turned on when the hold ends.',
     at: ahead(7 * MINUTE),
   }
-  daemon.nextSteps.pve3 = { sentence: 'It is not power-cycled while this holds: cycle-limit, storm.' }
-  daemon.nextSteps.pve4 = { sentence: 'It is not power-cycled while this holds: wedged.' }
+  daemon.nextSteps.pve3 = { sentence: 'pve3 will not be power-cycled: it has reached its limit of power cycles.' }
+  daemon.nextSteps.pve4 = { sentence: 'pve4 will not be power-cycled: its kernel still responds.' }
   return daemon
 }
 
@@ -171,7 +171,9 @@ describe('rendering of status and explain', () => {
   it('explain lists the guards of a healthy host only on request', () => {
     const report = hostReportOf(daemonWith(calm()), 'pve1')!
     expect(renderExplanation(report, bare)).not.toContain('Guards')
-    expect(renderExplanation(report, bare, true)).toMatch(/power cycle\n {2}host-alive: .*do not hold\n {2}storm: /s)
+    expect(renderExplanation(report, bare, true)).toMatch(
+      /power cycle\n {2}host-alive: .*are not blocking\n {2}storm: /s,
+    )
   })
 
   it('status names a host that is down even if an older watchdog lists no troubles', () => {

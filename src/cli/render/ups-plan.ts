@@ -30,7 +30,7 @@ export function renderUpsPlan(forecast: Forecast, risks: readonly PlanRisk[], ca
 
 function unitLines(units: readonly ForecastUnit[], canvas: Canvas): string[] {
   const titles = [
-    ...['UPS', 'CHARGE', 'LEFT', 'IN THE END'].map((title) => ({ title })),
+    ...['UPS', 'CHARGE', 'LEFT', 'FINAL CHARGE'].map((title) => ({ title })),
     { title: 'LOAD', prose: true },
   ]
   return table(

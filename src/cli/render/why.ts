@@ -36,7 +36,7 @@ function verdictSections(verdict: RebootVerdictReport, { paint, columns }: Canva
   const { cause, sentence, missing } = verdict
   const sections: (readonly [string, readonly string[]])[] = [
     ['Cause', [`  ${paint(styleOf(cause), cause)}${howSure(verdict)}${downFor(verdict)}`, line(sentence)]],
-    ['Shown by', shownBy(verdict).map((text) => wrap(`  ${text}`, columns, '      '))],
+    ['Evidence', shownBy(verdict).map((text) => wrap(`  ${text}`, columns, '      '))],
     ['Could be', couldBe(verdict).map(line)],
     ['Missing', missing.map((each) => line(each))],
     ['To do', [line(ADVICE[cause]), line(`docs/reboots.md#${cause}`)]],

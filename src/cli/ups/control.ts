@@ -35,7 +35,9 @@ export async function testBattery(cli: Cli, ups: string | undefined, options: Te
   const done = await found.client.call('upsCommand', { body: { ups: which.name, command }, timeoutMs: TIMEOUT_MS })
   if (!done.ok) return fail(cli, done)
   if (!done.value.ok) return fail(cli, { exit: 'no', sentence: done.value.sentence })
-  cli.terminal.out(`${done.value.sentence} Its result shows in \`ups status\`, and as UpsTestFailed if it is bad.`)
+  cli.terminal.out(
+    `${done.value.sentence} The result will appear in \`ups status\`, and a failure raises the alert UpsTestFailed.`,
+  )
   return 'ok'
 }
 

@@ -109,7 +109,7 @@ type SupposeOptions = {
 /** Fetches the current situation from the running watchdog. */
 async function situationNow(client: Client): Promise<Result<{ situation: Situation }, CliFailure>> {
   const reply = await client.call('export')
-  return reply.ok ? situationIn(reply.value, 'What the watchdog exports') : reply
+  return reply.ok ? situationIn(reply.value, 'The watchdog’s export') : reply
 }
 
 /** Reads a situation from a file written by `state export`. */

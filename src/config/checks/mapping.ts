@@ -23,7 +23,7 @@ function badRef(ref: SketchRef, host: SketchHost, device: SketchDevice, registri
   const protectedEntry = device.outlets.find((entry) => entry.outlet === ref.outlet && entry.protected)
   if (protectedEntry !== undefined) {
     const who = host.name ?? 'this host'
-    const message = `${who} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; without \`power\` the host is only watched`
+    const message = `${who} is mapped to outlet ${ref.outlet} of ${ref.device}, which is protected and never switched automatically; remove \`power\` to only monitor the host`
     return [{ path: [...ref.path, 'outlet'], first: [...protectedEntry.path, 'protected'], message }]
   }
   return addressing(ref, host, device, registries)
@@ -40,7 +40,7 @@ function addressing(ref: SketchRef, host: SketchHost, device: SketchDevice, { dr
   if (declared === undefined) return []
   const { outlet, names, hub } = declared.addressing(device.written)
   if (hub !== undefined && hub.toLowerCase() === host.address?.toLowerCase()) {
-    const message = `${ref.device} is reached through ${hub}, which is this host: after the OFF nothing could turn it on again`
+    const message = `${ref.device} is reached through ${hub}, which is this host, so nothing could turn it back on once it is off`
     return [{ path: [...ref.path, 'device'], message }]
   }
   const at = [...ref.path, 'outlet']
@@ -50,7 +50,7 @@ function addressing(ref: SketchRef, host: SketchHost, device: SketchDevice, { dr
     return [{ path: ref.path, message }]
   }
   if (outlet === 'none' && ref.outlet !== '') {
-    return [{ path: at, message: `${ref.device} is one switch and has no outlets; leave \`outlet\` out` }]
+    return [{ path: at, message: `${ref.device} is a single switch without outlets; remove \`outlet\`` }]
   }
   if (names === undefined || names.includes(ref.outlet)) return []
   const suggestion = nearest(ref.outlet, names)
@@ -83,7 +83,7 @@ function fallbackAlone({ power, fallback, path, name }: SketchHost): Finding[] {
   return [
     {
       path: [...path, 'fallback'],
-      message: `${name ?? 'this host'} has a fallback but no \`power\` to fall back from; write it as \`power\``,
+      message: `${name ?? 'this host'} has a fallback but no \`power\` to fall back from; rename \`fallback\` to \`power\``,
     },
   ]
 }

@@ -14,7 +14,7 @@ export function upsFindings(parsed: ParsedFile): Finding[] {
       ...unknown(host, known, 'host', ['ups', 'hosts', index, 'host']),
       ...own.flatMap((unit, at) => unknown(unit, units, 'UPS', ['ups', 'hosts', index, 'units', at])),
     ]),
-    ...ups.primary.flatMap((host, index) => unknown(host, fed, 'host of a UPS', ['ups', 'primary', index])),
+    ...ups.primary.flatMap((host, index) => unknown(host, fed, 'UPS-powered host', ['ups', 'primary', index])),
     ...stageFindings(parsed, fed),
   ]
 }
@@ -27,7 +27,7 @@ function stageFindings({ ups }: ParsedFile, fed: readonly string[]): Finding[] {
   for (const [index, { name, hosts, afterMs }] of (ups[key] ?? []).entries()) {
     for (const [at, host] of hosts.entries()) {
       const path = ['ups', key, index, 'hosts', at]
-      findings.push(...unknown(host, fed, 'host of a UPS', path))
+      findings.push(...unknown(host, fed, 'UPS-powered host', path))
       const first = seen.get(host)
       if (first !== undefined) findings.push({ path, message: `${host} is already in stage ${first}`, value: host })
       else seen.set(host, name)
@@ -41,7 +41,7 @@ function stageFindings({ ups }: ParsedFile, fed: readonly string[]): Finding[] {
 }
 
 /** The section that defines each kind of name. */
-const SECTIONS = { host: 'hosts', UPS: 'ups.units', 'host of a UPS': 'ups.hosts' } as const
+const SECTIONS = { host: 'hosts', UPS: 'ups.units', 'UPS-powered host': 'ups.hosts' } as const
 
 function unknown(
   name: string,

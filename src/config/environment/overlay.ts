@@ -133,7 +133,10 @@ class Overlay {
       // The account variables may be set in the shell for `discover`, so only KASA_IP is ambiguous.
       const names = found.map(nameAt).join(', ')
       if (wanted.includes('KASA_IP'))
-        this.#problem('KASA_IP', `the file has ${found.length} kasa devices (${names}): which is meant?`)
+        this.#problem(
+          'KASA_IP',
+          `the file has ${found.length} kasa devices (${names}), so it is unclear which one this address is for`,
+        )
       return undefined
     }
     const broken =

@@ -16,14 +16,14 @@ export const VARIABLES = [
   {
     name: 'MODE',
     sets: '`mode`, only without a file',
-    meaning: '`dry-run` reports what would be switched, `act` switches. Without this it is `act`.',
+    meaning: '`dry-run` only reports what would be switched; `act` switches power. Default: `act`.',
     example: 'dry-run',
   },
   {
     name: 'HOSTS',
     sets: '`hosts`, the whole list',
     meaning:
-      'The hosts: `NAME=ADDRESS@OUTLET`, with commas between them. Without `@OUTLET` a host is only watched. IPv6 addresses go in brackets.',
+      'The hosts: `NAME=ADDRESS@OUTLET`, with commas between them. Without `@OUTLET` a host is only monitored. IPv6 addresses go in brackets.',
     example: 'pve1=192.168.1.105@0,nas=192.168.30.10',
   },
   {
@@ -35,16 +35,16 @@ export const VARIABLES = [
   {
     name: 'KASA_USERNAME',
     sets: '`username` of the kasa device',
-    meaning: 'E-mail address of its TP-Link account.',
+    meaning: 'E-mail address of the strip’s TP-Link account.',
     example: 'me@example.com',
   },
   {
     name: 'KASA_PASSWORD',
     sets: '`password` of the kasa device',
-    meaning: 'Password of that account. It is read from the variable at each use and never shown.',
+    meaning: 'Password of the TP-Link account. It is read from the variable at each use and never shown.',
     example: '(secret)',
   },
-  { name: 'CHECK_INTERVAL', sets: '`rounds.interval`', meaning: 'Time between two rounds.', example: '30' },
+  { name: 'CHECK_INTERVAL', sets: '`rounds.interval`', meaning: 'Time between two rounds of probes.', example: '30' },
   {
     name: 'FAILURE_THRESHOLD',
     sets: '`rounds.failureThreshold`',
@@ -54,13 +54,13 @@ export const VARIABLES = [
   {
     name: 'BOOT_WAIT_TIME',
     sets: '`recovery.offHold`',
-    meaning: 'Time between OFF and ON; also the boot grace after ON where `recovery.bootGrace` is not given.',
+    meaning: 'How long the power stays off in a power cycle. It is also the default of `recovery.bootGrace`.',
     example: '600',
   },
   {
     name: 'MAX_POWER_CYCLES',
     sets: '`recovery.maxCyclesPerOutage`',
-    meaning: 'Power cycles in one outage.',
+    meaning: 'Maximum number of power cycles per outage.',
     example: '5',
   },
   { name: 'METRICS_PORT', sets: '`http.port`', meaning: 'TCP port of the metrics and the HTTP API.', example: '8000' },

@@ -38,7 +38,7 @@ function translate(issue: Issue, base: Path, context: Context): Problem[] {
   }
   const host = hostWritten(path, context)
   if (host !== undefined) {
-    const message = 'each entry has a `name`, and its settings beside it'
+    const message = 'each entry needs a `name` key, followed by its settings'
     return [problemOf(message, host.path, context, { instead: host.lines, showShape: false })]
   }
   const written = misspelt(path, context)

@@ -11,7 +11,7 @@ const EXPECTED: Readonly<Record<string, string>> = {
 }
 
 /** The fallback message for a value that matches no member of a union. */
-export const NO_FORM_FITS = 'this has none of the expected forms'
+export const NO_FORM_FITS = 'this value does not match any accepted format'
 
 /** Returns the message for an issue whose schema defines none. The message never contains the value. */
 export function sentenceOf(issue: z.core.$ZodRawIssue): string {
@@ -26,13 +26,13 @@ export function sentenceOf(issue: z.core.$ZodRawIssue): string {
     case 'not_multiple_of':
       return `a multiple of ${issue.divisor} is expected`
     case 'invalid_format':
-      return 'this does not have the expected form'
+      return 'this value has the wrong format'
     case 'invalid_union':
       return NO_FORM_FITS
     case 'custom':
-      return typeof issue.message === 'string' ? issue.message : 'this is not acceptable'
+      return typeof issue.message === 'string' ? issue.message : 'this value is not valid'
     default:
-      return 'this is not acceptable'
+      return 'this value is not valid'
   }
 }
 

@@ -4,7 +4,7 @@ import { configurationJsonSchema, type JsonSchema } from '../json-schema.ts'
 import type { Registries } from '../registry.ts'
 import { isSecret, keyTable, table } from './table.ts'
 
-const MADE = '<!-- Made by `npm run generate` from the schema. Changes belong there. -->'
+const MADE = '<!-- Generated from the schema by `npm run generate`; do not edit. -->'
 
 /** Renders docs/configuration.md. */
 export function renderReference(registries: Registries): string {
@@ -22,19 +22,19 @@ export function renderReference(registries: Registries): string {
   return `${parts.join('\n\n')}\n`
 }
 
-const INTRODUCTION = `One YAML file says everything. Without \`--config FILE\` it is the one that \`PROXMOX_WATCHDOG_CONFIG\` names, else
-\`./proxmox-watchdog.yaml\`, else \`/etc/proxmox-watchdog/config.yaml\`. The folder \`examples/\` has complete ones.
+const INTRODUCTION = `The configuration is one YAML file. Without \`--config FILE\`, the watchdog tries \`PROXMOX_WATCHDOG_CONFIG\`, then
+\`./proxmox-watchdog.yaml\`, then \`/etc/proxmox-watchdog/config.yaml\`. The folder \`examples/\` has complete examples.
 
-- \`proxmox-watchdog config check\` reports everything that is wrong with it, by line and column, and what is risky.
-- \`proxmox-watchdog config show\` prints what is in force, defaults and environment included.
-- \`proxmox-watchdog config schema\` prints the JSON Schema, by which editors complete and check the file.
+- \`proxmox-watchdog config check\` reports every error with its line and column, and warns about risks.
+- \`proxmox-watchdog config show\` prints the effective configuration, including defaults and environment variables.
+- \`proxmox-watchdog config schema\` prints the JSON Schema, which editors use for completion and validation.
 
-A file with an error is refused as a whole. \`SIGHUP\` loads it again; a wrong one then changes nothing.
+A file with an error is rejected as a whole. \`SIGHUP\` reloads the file; if it is invalid, the old configuration stays active.
 
 **duration**: a number with a unit, such as \`500ms\`, \`30s\`, \`10m\`, \`2h\`, \`90d\` or \`1h30m\`.
 **secret**: \`{ env: NAME }\` or \`{ file: PATH }\`, never the value itself. It is read at each use and never shown.
-Byte order marks and line ends around it do not count, whatever editor saved it; blanks at its ends count in a password
-and not in a token or an address. \`config check\` names what cannot be right.`
+Byte order marks and surrounding line breaks are ignored. Leading and trailing spaces are kept in a password
+but removed from a token or URL. \`config check\` reports secrets that look wrong.`
 
 /**
  * Returns the sections for the key at `path` and for every map below it, or nothing if the key holds a plain value.
@@ -115,12 +115,12 @@ function environment(): string[] {
   return [
     '## Environment',
     `These variables are enough without a file; the mode is then \`act\` unless MODE says otherwise, and the strip is called
-\`strip\`. Where there is a file, all but \`MODE\` override it. Times are seconds as plain numbers, or durations. A variable that is set
+\`strip\`. If there is a file, all but \`MODE\` override it. Times are seconds as plain numbers, or durations. A variable that is set
 to nothing counts as not set.`,
     table(
       ['Variable', 'Sets', 'Example', 'Meaning'],
       VARIABLES.map(({ name, sets, example, meaning }) => [`\`${name}\``, sets, `\`${example}\``, meaning]),
     ),
-    '`STATE_DIRECTORY`, which systemd sets, is the state directory where the file does not name one.',
+    '`STATE_DIRECTORY`, which systemd sets, is the state directory if the file does not name one.',
   ]
 }

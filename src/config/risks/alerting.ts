@@ -21,7 +21,7 @@ export const oneChannel: RiskRule = ({ mode, alerting }) => {
     {
       code: 'one-channel',
       sentence: `${only.name} is the only channel: if it fails, nobody is notified.`,
-      remedy: 'Add a second channel of another service, and a chain: `alerts.receivers`.',
+      remedy: 'Add a second channel that uses another service, and put both in a chain under `alerts.receivers`.',
     },
   ]
 }
@@ -31,8 +31,8 @@ export const nobodyOutside: RiskRule = ({ mode, alerting }) => {
   return [
     {
       code: 'nobody-outside',
-      sentence: 'Nobody outside notices when the watchdog itself stops: if its machine fails, no alert is sent.',
-      remedy: 'Add `heartbeats:` to a service outside, or to a second watchdog elsewhere.',
+      sentence: 'No external service monitors the watchdog itself: if its machine fails, no alert is sent.',
+      remedy: 'Add `heartbeats:` that go to an external service or to a second watchdog at another site.',
     },
   ]
 }
@@ -48,7 +48,7 @@ export const criticalToNobody: RiskRule = ({ alerting }): Risk[] => {
   return [
     {
       code: 'critical-to-nobody',
-      sentence: `Alerts that match ${enumerate(dropping)} go to nobody, including critical ones.`,
+      sentence: `Alerts that match ${enumerate(dropping)} are not sent to anyone, even if they are critical.`,
       remedy: 'Name a receiver, or limit the route with `severity: [info, warning]`.',
     },
   ]
@@ -83,7 +83,7 @@ export const channelUrl: RiskRule = ({ alerting }, { revealSecrets = false, trou
       {
         code: 'channel-url',
         sentence: `The channel ${name} cannot be used: ${trouble}.`,
-        remedy: 'Correct its URL; docs/configuration.md has the forms.',
+        remedy: 'Correct its URL; docs/configuration.md lists the formats.',
       },
     ]
   })

@@ -24,8 +24,8 @@ export const nothingToCycle: RiskRule = ({ hosts, mode }) => {
   return [
     {
       code: 'nothing-to-cycle',
-      sentence: 'The mode is act, but no host has a power device: hosts are only watched.',
-      remedy: 'Give the hosts that should be recovered their `power`.',
+      sentence: 'The mode is act, but no host has a power device: hosts are only monitored.',
+      remedy: 'Add `power` to each host that should be power-cycled.',
     },
   ]
 }
@@ -37,10 +37,10 @@ export const runsHere: RiskRule = ({ hosts }, { ownAddresses = [], hostName }) =
     const looksOwn = own || (short !== undefined && host.name.toLowerCase() === short)
     if (host.levels.length === 0 || (!host.runsHere && !looksOwn)) return []
     const sentence = host.runsHere
-      ? `The watchdog runs on ${host.name}, one of the hosts that it guards: it is never cycled, and with it down nobody guards the others.`
+      ? `The watchdog runs on ${host.name}, one of the hosts that it protects. That host is never power-cycled, and if it fails, the others are unprotected.`
       : own
-        ? `${host.address} of ${host.name} is an address of this machine: the watchdog runs on a host that it guards. It will not be cycled, and with it down nobody guards the others.`
-        : `This machine is called ${hostName}, like the host ${host.name}: perhaps the watchdog runs on a host that it guards.`
+        ? `${host.address} of ${host.name} is an address of this machine: the watchdog runs on a host that it protects. That host is never power-cycled, and if it fails, the others are unprotected.`
+        : `This machine is called ${hostName}, like the host ${host.name}: the watchdog may be running on a host that it protects.`
     const remedy = host.runsHere
       ? 'Run the watchdog on a machine of its own, such as a small single-board computer.'
       : 'Run the watchdog on a machine of its own, or set `runsHere: true` for the host.'
@@ -58,7 +58,7 @@ export const carrierUnknown: RiskRule = ({ hosts, proxmox }, { guest }) => {
   return [
     {
       code: 'carrier-unknown',
-      sentence: `The watchdog runs in a ${guest}. If that is on one of the hosts that it power-cycles (${names(cycled)}), it could cut its own power, and nobody would turn that on again.`,
+      sentence: `The watchdog runs in a ${guest}. If that is on one of the hosts that it power-cycles (${names(cycled)}), it could cut its own power, and nothing would turn it back on.`,
       remedy:
         'Set `runsHere: true` for the host that it runs on, or configure `proxmox` so that the watchdog can find out.',
     },
@@ -76,8 +76,7 @@ export const weakProbes: RiskRule = ({ hosts }) => {
           {
             code: 'kernel-only' as const,
             sentence: `The probes of ${names(kernelOnly)} prove only that the kernel runs: a host whose userland is dead looks healthy.`,
-            remedy:
-              'Add a probe that a program must answer, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
+            remedy: 'Add a probe that tests a service, such as `https` (Proxmox, port 8006) or `tcp` with a banner.',
           },
         ]),
     ...(single.length === 0
@@ -85,7 +84,7 @@ export const weakProbes: RiskRule = ({ hosts }) => {
       : [
           {
             code: 'single-probe' as const,
-            sentence: `One probe alone judges ${names(single)}: one dead service looks like a dead host and has its power cut.`,
+            sentence: `Only one probe checks ${names(single)}: a single failed service would look like a dead host and trigger a power cycle.`,
             remedy: 'Add a second probe of another kind, such as `icmp`.',
           },
         ]),
@@ -103,7 +102,7 @@ export const sharedAddress: RiskRule = ({ hosts }) => {
     return [
       {
         code: 'shared-address',
-        sentence: `${names(sharing)} have the same address ${address}: each is judged by the answers of the other.`,
+        sentence: `${names(sharing)} have the same address ${address}: a reply from one counts as a reply from the other.`,
         remedy: 'Give each host its own address.',
       },
     ]
@@ -125,8 +124,8 @@ function alike(what: string, named: readonly { readonly name: string }[]): Risk[
     return [
       {
         code: 'names-alike',
-        sentence: `The ${what} ${first} and ${name} differ only in upper and lower case: one will be taken for the other.`,
-        remedy: `If they are the same, remove one; else give it another name, such as \`name: ${name}-2\`.`,
+        sentence: `The ${what} ${first} and ${name} differ only in upper and lower case: they are easy to confuse.`,
+        remedy: `If they are the same, remove one; otherwise rename one, such as \`name: ${name}-2\`.`,
       },
     ]
   })
@@ -172,7 +171,7 @@ export const referenceIsHost: RiskRule = ({ references, hosts }) => {
     return [
       {
         code: 'reference-is-host',
-        sentence: `The reference ${reference.name} is the host ${host.name}: when it dies, the watchdog’s own network seems to be at fault.`,
+        sentence: `The reference ${reference.name} is the host ${host.name}: if that host fails, the watchdog will blame its own network.`,
         remedy: 'Choose a reference that is not power-cycled, such as the gateway.',
       },
     ]
@@ -199,7 +198,7 @@ function withoutPeers({ proxmox, hosts }: Configuration): Risk[] {
       .filter((host) => isCycled(host) && entry.endpoints.every((endpoint) => isOf(endpoint, host)))
       .map(({ name }) => ({
         code: 'never-recovered',
-        sentence: `Only ${name} itself is asked how the cluster ${entry.cluster} sees it: when it hangs, there is no node left to ask, and it is not power-cycled unless it is the only node.`,
+        sentence: `${name} is the only API endpoint of cluster ${entry.cluster}. If it hangs, no other node can confirm that, so it will not be power-cycled unless it is the only node.`,
         remedy: 'Add the other nodes to `endpoints` of the cluster under `proxmox`.',
       }))
   })
@@ -229,9 +228,9 @@ function withoutReference(configuration: Configuration, { gateway }: Surrounding
     {
       code: 'never-recovered',
       sentence: isOneOfMany
-        ? 'While all hosts but one are off, nothing can tell the death of that one from a fault in the watchdog’s own network: it is not power-cycled.'
-        : `When ${enumerate(lost.map(({ name }) => name))} dies, nothing is left that could tell its death from a fault in the watchdog’s own network: it is never power-cycled.`,
-      remedy: 'Add something else that always answers, such as the gateway, under `references`.',
+        ? 'If the last running host fails, it will not be power-cycled, because no other target can rule out a fault in the watchdog’s own network.'
+        : `If ${enumerate(lost.map(({ name }) => name))} fails, it will never be power-cycled, because no other target can rule out a fault in the watchdog’s own network.`,
+      remedy: 'Add another target that always responds, such as the gateway, under `references`.',
     },
   ]
 }

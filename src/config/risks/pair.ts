@@ -11,7 +11,7 @@ export const etcdOpen: RiskRule = ({ pair }) => {
   return [
     {
       code: 'etcd-open',
-      sentence: `etcd at ${open} is used without ${isKnown ? 'encryption' : 'a login or a client certificate'}: whoever can write there can have outlets switched.`,
+      sentence: `etcd at ${open} is used without ${isKnown ? 'encryption' : 'a login or a client certificate'}: anyone who can write to it can make the watchdog switch outlets.`,
       remedy: 'Use https with `pair.tls` or `pair.login`, as docs/pair.md shows.',
     },
   ]

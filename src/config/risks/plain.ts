@@ -21,7 +21,7 @@ export const secretInClear: RiskRule = (configuration, surroundings) => {
   })
   return [...devices, ...others].flatMap(({ name, way }): Risk[] => {
     if (way === undefined) return []
-    const sentence = `The secret of ${name} goes ${way.how}: whoever listens on the way can read it.`
+    const sentence = `The secret of ${name} is sent ${way.how}: anyone who can intercept the traffic can read it.`
     return [{ code: 'secret-in-clear', sentence, remedy: way.remedy }]
   })
 }
@@ -40,7 +40,7 @@ function wayInClear(settings: unknown, surroundings: Surroundings): Way | undefi
   const leaves = (address: unknown) => typeof address === 'string' && !staysHere(address, surroundings)
   if (upsName !== undefined) {
     if (tls !== undefined || !holdsSecret(settings) || !leaves(server)) return undefined
-    return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and the UPS here its `tls`.' }
+    return { how: 'to upsd without TLS', remedy: 'Give upsd a certificate, and set `tls` for this UPS.' }
   }
   const addresses = ADDRESS_KEYS.flatMap((key) => addressesIn(settings[key], surroundings))
   // The signing secret is never transmitted.
@@ -92,7 +92,7 @@ export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => 
   const where = openToNetworkAt(http)
   if (LOOPBACK.test(http.listen)) {
     if (where === undefined) return []
-    const sentence = `Whoever reaches ${where} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy there asks for one.`
+    const sentence = `Anyone who can reach ${where} (http.url) can read the hosts, outlets and alerts without a login, unless the proxy there asks for one.`
     return [
       { code: 'api-open', sentence, remedy: 'Set `http: { read: login }`, and add a user with `users add NAME`.' },
     ]
@@ -106,15 +106,15 @@ export const apiOpen: RiskRule = ({ http, alerting }: Configuration): Risk[] => 
   ]
   const read: Risk = {
     code: 'api-open',
-    sentence: `Whoever reaches port ${http.port} of this machine can read its hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
-    remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` where only this machine asks.',
+    sentence: `Anyone who can reach port ${http.port} of this machine can read its hosts, outlets and alerts without a login (http.listen is ${http.listen}).`,
+    remedy: 'Set `http: { read: login }`, or `http: { listen: 127.0.0.1 }` if only this machine needs access.',
   }
   const open = where === undefined ? [] : [read]
   if (callers.length === 0 || http.tls !== undefined) return open
   const sent: Risk = {
     code: 'secret-in-clear',
-    sentence: `The secrets of ${enumerate(callers)} come in over plain HTTP: whoever listens on the way can read them.`,
-    remedy: 'Set `http.tls`, put a TLS proxy in front of it and listen on 127.0.0.1, or keep to a network of your own.',
+    sentence: `The secrets of ${enumerate(callers)} arrive over plain HTTP: anyone who can intercept the traffic can read them.`,
+    remedy: 'Set `http.tls`, put a TLS proxy in front of it and listen on 127.0.0.1, or use a trusted network.',
   }
   return [...open, sent]
 }

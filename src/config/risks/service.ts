@@ -15,8 +15,8 @@ export const stateOutOfReach: RiskRule = ({ file, stateDirectory }) => {
   return [
     {
       code: 'state-out-of-reach',
-      sentence: `The state is kept in ${stateDirectory}: that is fine for a first look, but the service cannot write there and does not start.`,
-      remedy: `For the service remove \`stateDirectory\`: it keeps its state in ${USUAL_STATE_DIRECTORY}.`,
+      sentence: `The state is kept in ${stateDirectory}: that is fine for a trial run, but the service cannot write there and will not start.`,
+      remedy: `Remove \`stateDirectory\` before you start the service, which keeps its state in ${USUAL_STATE_DIRECTORY}.`,
     },
   ]
 }

@@ -1,4 +1,4 @@
-import { formatDuration } from '../values.ts'
+import { spell } from '../../core/phrase.ts'
 import { enumerate, type RiskRule } from './risk.ts'
 
 /** A network switch that restarts or reconverges makes its hosts unreachable for about this long. */
@@ -14,8 +14,8 @@ export const quickToCut: RiskRule = ({ rounds }) => {
   return [
     {
       code: 'quick-to-cut',
-      sentence: `A host counts as dead after ${formatDuration(noReplyMs)} with no reply: a switch that restarts takes longer.`,
-      remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` to ${formatDuration(SWITCH_PAUSE_MS)} in all, better 90s.`,
+      sentence: `A host counts as dead after ${spell(noReplyMs)} with no reply: a network switch can take longer than that to restart.`,
+      remedy: `Raise \`rounds.interval\` or \`rounds.failureThreshold\` so that their product is at least ${spell(SWITCH_PAUSE_MS)}, preferably ${spell(3 * SWITCH_PAUSE_MS)}.`,
     },
   ]
 }
@@ -27,7 +27,7 @@ export const bootGraceShort: RiskRule = ({ hosts }) => {
   return [
     {
       code: 'boot-grace-short',
-      sentence: `${enumerate(short.map(({ name }) => name))} may be cycled again ${formatDuration(shortestMs)} after an ON, perhaps while still booting.`,
+      sentence: `${enumerate(short.map(({ name }) => name))} may be power-cycled again ${spell(shortestMs)} after being turned on, possibly while still booting.`,
       remedy: 'Raise `recovery.bootGrace` above the longest boot that you have seen, file system check included.',
     },
   ]
@@ -39,8 +39,8 @@ export const offHoldShort: RiskRule = ({ hosts }) => {
   return [
     {
       code: 'off-hold-short',
-      sentence: `There is less than ${formatDuration(SUPPLIES_DRAIN_MS)} between OFF and ON of ${enumerate(short.map(({ name }) => name))}: a power supply may not even notice.`,
-      remedy: 'Raise `recovery.offHold`; 10 s is the minimum that drains common power supplies.',
+      sentence: `The power of ${enumerate(short.map(({ name }) => name))} stays off for less than ${spell(SUPPLIES_DRAIN_MS)}, which may be too short to drain a power supply.`,
+      remedy: 'Set `recovery.offHold` to `10s` or more.',
     },
   ]
 }
@@ -50,7 +50,7 @@ export const dayLimitFirst: RiskRule = ({ recovery }) => {
   return [
     {
       code: 'day-limit-first',
-      sentence: `${recovery.maxCyclesPerOutage} power cycles per outage are allowed, but only ${recovery.maxCyclesPerDay} per day: the limit of the outage is never reached.`,
+      sentence: `${recovery.maxCyclesPerOutage} power cycles per outage are allowed, but only ${recovery.maxCyclesPerDay} per day: the daily limit is reached first.`,
       remedy: 'Raise `recovery.maxCyclesPerDay`, or lower `recovery.maxCyclesPerOutage`.',
     },
   ]

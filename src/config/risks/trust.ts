@@ -12,8 +12,8 @@ export const tlsUnverified: RiskRule = (configuration) => {
     return [
       {
         code: 'tls-unverified',
-        sentence: `The secret of ${name} is sent to whoever answers at its address: its certificate is not verified.`,
-        remedy: 'Pin its certificate, or give the authority that signed it.',
+        sentence: `The secret of ${name} could be sent to an impostor, because the server’s certificate is not verified.`,
+        remedy: 'Pin its certificate, or configure the CA that signed it.',
       },
     ]
   })
@@ -85,7 +85,7 @@ export const secretReadable: RiskRule = (configuration, { fileMode }) => {
     return [
       {
         code: 'secret-readable',
-        sentence: `The secret in ${file} can be read by everybody on this machine.`,
+        sentence: `The secret in ${file} can be read by every user on this machine.`,
         remedy: `chmod o= ${file}`,
       },
     ]
@@ -97,7 +97,7 @@ export const fileWritable: RiskRule = ({ file }, { fileMode }) => {
   return [
     {
       code: 'file-writable',
-      sentence: `Everybody on this machine can write ${file}, and so decide whose power is cut and which programs run.`,
+      sentence: `Every user on this machine can write to ${file}, and can therefore cut the power of hosts and run programs as the watchdog.`,
       remedy: `chmod o-w ${file}`,
     },
   ]

@@ -12,8 +12,8 @@ export const powerFailureWatched: RiskRule = ({ ups, hosts }) => {
   return [
     {
       code: 'power-failure-watched',
-      sentence: `${enumerate(units)} ${units.length === 1 ? 'is' : 'are'} watched, and a power failure is reported; nothing is shut down then, since no host is listed under \`ups.hosts\`.`,
-      remedy: `List what it feeds, such as \`hosts: [{ host: ${host}, units: [${units[0]}] }]\` under \`ups\`.`,
+      sentence: `${enumerate(units)} ${units.length === 1 ? 'is' : 'are'} monitored, but nothing will be shut down in a power failure, because no host is listed under \`ups.hosts\`.`,
+      remedy: `List the hosts that it powers, such as \`hosts: [{ host: ${host}, units: [${units[0]}] }]\` under \`ups\`.`,
     },
   ]
 }

@@ -21,7 +21,7 @@ const matchers = () => z.array(matcher()).max(64)
 const channelNames = () => z.array(z.string().min(1)).min(1, 'at least one channel is expected').max(64)
 
 export const receiver = section({
-  name: entryName().describe('Name of the receiver, by which routes refer to it.'),
+  name: entryName().describe('Name of the receiver. Routes refer to it by this name.'),
   chain: z
     .array(
       z.union([
@@ -35,12 +35,12 @@ export const receiver = section({
     .min(1, 'at least one channel is expected')
     .max(16)
     .describe(
-      'Channels in the order in which they are tried: `[phone, mail]`. Those of an inner list get a message together: `[[chat, phone], mail]`.',
+      'Channels in the order in which they are tried: `[phone, mail]`. Channels in a nested list are notified together: `[[chat, phone], mail]`.',
     ),
   escalateAfterMs: duration(1000, DAY_MS)
     .prefault('5m')
     .describe('A message that is not confirmed within this time also goes to the next step of the chain.'),
-  criticalAllAtOnce: z.boolean().default(false).describe('Critical alerts go to every step of the chain at once.'),
+  criticalAllAtOnce: z.boolean().default(false).describe('Send critical alerts to every step of the chain at once.'),
   until: z
     .enum(['delivered', 'acknowledged'])
     .default('delivered')
@@ -52,33 +52,38 @@ export const route = section(
     matchers: matchers()
       .prefault([])
       .describe(
-        'As in Alertmanager: `cluster=home`, `alertname!=X`, `host=~"pve.*"`. All must hold; none: everything.',
+        'Label matchers as in Alertmanager, such as `cluster=home`, `alertname!=X` or `host=~"pve.*"`. All must match. An empty list matches every alert.',
       ),
-    severities: z.array(z.enum(ALERT_SEVERITIES)).prefault([]).describe('Only alerts of these severities. Empty: all.'),
+    severities: z
+      .array(z.enum(ALERT_SEVERITIES))
+      .prefault([])
+      .describe('Match only alerts of these severities. An empty list matches all.'),
     receivers: z
       .array(z.string().min(1))
       .max(64)
-      .describe('Who is notified. With an empty list the alert is only recorded.'),
-    goOn: z.boolean().default(false).describe('Go on with the routes after this one.'),
+      .describe('The receivers to notify. With an empty list the alert is only recorded.'),
+    goOn: z.boolean().default(false).describe('Also try the following routes after this one has matched.'),
   },
   { matchers: 'match', severities: 'severity', goOn: 'continue' },
 )
 
 const inhibition = section({
-  source: matchers().min(1).describe('While an alert fires that matches this,'),
-  target: matchers().min(1).describe('those that match this are inhibited by it,'),
+  source: matchers().min(1).describe('Matchers for the alert that inhibits others while it is firing.'),
+  target: matchers().min(1).describe('Matchers for the alerts that are inhibited.'),
   equal: z
     .array(
       z.string().regex(/^[a-zA-Z_]\w*(?:=[a-zA-Z_]\w*)?$/, 'a label, or LABEL_OF_SOURCE=LABEL_OF_TARGET, is expected'),
     )
     .min(1, 'at least one label is expected: without one, any such alert would inhibit everything')
-    .describe('if one of these labels is equal on both: `host`, or `host=node` if the target calls it `node`.'),
+    .describe(
+      'At least one of these labels must have the same value in both alerts. Write `host=node` if the source calls it `host` and the target `node`.',
+    ),
 })
 
 const quietHours = section({
-  fromMinute: timeOfDay().describe('When they begin, such as `"22:00"`.'),
-  toMinute: timeOfDay().describe('When they end: then everything held back comes as one digest.'),
-  timeZone: timeZone().optional().describe('Default: that of this machine.'),
+  fromMinute: timeOfDay().describe('When quiet hours begin, such as `"22:00"`.'),
+  toMinute: timeOfDay().describe('When quiet hours end. Everything that was held back is then sent as one digest.'),
+  timeZone: timeZone().optional().describe('Time zone of the quiet hours. Default: this machine’s time zone.'),
 })
   .optional()
   .describe('Hours in which only critical alerts are sent.')
@@ -94,35 +99,33 @@ export const alerts = section({
     .array(receiver)
     .max(MAX)
     .prefault([])
-    .describe(
-      'Who is notified, and in which order of channels. None: one receiver `everybody`, with every channel at once.',
-    ),
+    .describe('Named chains of channels. Default: one receiver, `everybody`, that notifies all channels at once.'),
   routes: z
     .array(route)
     .max(MAX)
     .prefault([])
-    .describe('Which alert goes to whom. What no route takes goes to the first receiver.'),
+    .describe('Rules that send alerts to receivers. An alert that matches no route goes to the first receiver.'),
   inhibit: z
     .array(inhibition)
     .max(MAX)
     .prefault([])
     .describe(
-      'Alerts that are inhibited by others, besides those of a dead host’s guests and services, which always are.',
+      'Rules that mute alerts while another alert is firing. A dead host always inhibits the alerts of its guests and services.',
     ),
   groupWaitMs: duration(0, DAY_MS)
     .prefault('10s')
-    .describe('How long an alert waits for others of its group, to come with them in one message.'),
+    .describe('How long to wait for more alerts of the same group, so that they are sent in one message.'),
   groupBy: z
     .array(z.string().regex(/^[a-zA-Z_]\w*$/, 'the name of a label is expected'))
     .max(16)
     .prefault(['cluster'])
-    .describe('Alerts that agree in these labels make a group.'),
+    .describe('Alerts with the same values for these labels form a group.'),
   remindEveryMs: duration(0, MAX_TIMER_MS)
     .prefault('4h')
-    .describe('A firing alert that nobody has acknowledged is sent again after this time; `0s`: never.'),
+    .describe('A firing alert that nobody has acknowledged is sent again after this time. `0s` disables reminders.'),
   expireAfterMs: duration(MINUTE_MS, MAX_TIMER_MS)
     .prefault('3d')
-    .describe('A message that could not be delivered within this time goes to the dead letters.'),
+    .describe('A message that could not be delivered within this time becomes a dead letter.'),
   quietHours,
   runbookUrl: z
     .url({ protocol: /^https?$/, error: 'an address with http or https is expected' })
@@ -136,13 +139,13 @@ export const alerts = section({
   drill: section({
     everyMs: duration(0, MAX_TIMER_MS)
       .prefault('24h')
-      .describe('Time between two drills through every channel; `0s`: no automatic drills.'),
+      .describe('Time between two drills of all channels. `0s` disables automatic drills.'),
     atMinute: timeOfDay()
       .optional()
-      .describe('The time of day, such as `"09:00"`; without it, `every` counts from the last drill.'),
+      .describe('The time of day for drills, such as `"09:00"`. Without it, `every` counts from the last drill.'),
   })
     .prefault({})
-    .describe('A test message goes through every channel, so that a broken one is known before it is needed.'),
+    .describe('Sends a test message through every channel regularly, to find a broken one before it is needed.'),
 })
   .prefault({})
-  .describe('How alerts find their way to people.')
+  .describe('Routing, grouping and delivery of alerts.')

@@ -10,7 +10,7 @@ const HOUR_MS = 3_600_000
 
 /** The keys that all channel types have. */
 const ownKeys = () => ({
-  name: entryName().describe('Name of the channel, by which receivers refer to it.'),
+  name: entryName().describe('Name of the channel. Receivers refer to it by this name.'),
   local: z
     .boolean()
     .optional()
@@ -25,7 +25,7 @@ const ownKeys = () => ({
     { refillMs: 'every' },
   )
     .optional()
-    .describe('How many messages the service lets through. Default: what it documents.'),
+    .describe('The rate limit of the service. Default: its documented limit.'),
 })
 
 /** A parsed channel. For the type `url`, the integration is only known once the secret URL has been read. */
@@ -37,14 +37,14 @@ export function channel(channels: Registries['channels']) {
     for (const key of ['name', 'type', 'local', 'rate']) {
       if (key in declaration.schema.shape) throw new TypeError(`channel ${declaration.type} declares the key ${key}`)
     }
-    const type = z.literal(declaration.type).describe('Which integration speaks to the service.')
+    const type = z.literal(declaration.type).describe('The notification service or protocol to use.')
     return declaration.schema.safeExtend({ ...ownKeys(), type })
   })
   const byUrl = z.strictObject({
     ...ownKeys(),
     type: z.literal(URL_CHANNEL).describe('The scheme of the URL selects the integration.'),
     url: secret('token').describe(
-      'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. A secret as a whole, since it holds one.',
+      'The whole channel as one URL, such as `discord://TOKEN@ID`, `ntfy://HOST/TOPIC`, `telegram://TOKEN@telegram?chats=ID`, `gotify://HOST/TOKEN`, `pushover://shoutrrr:TOKEN@USER`, `slack://hook:A-B-C@webhook`, `smtp://USER:PASSWORD@HOST/?from=A&to=B`. The whole URL is a secret, because it contains one.',
     ),
   })
   return z.discriminatedUnion('type', [byUrl, ...variants] as never)

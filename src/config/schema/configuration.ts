@@ -40,7 +40,7 @@ export function configurationSchema(registries: Registries) {
       .array(powerDevice(registries.drivers))
       .max(MAX_ENTRIES)
       .prefault([])
-      .describe('Strips, BMCs and whatever else switches power.'),
+      .describe('Power strips, PDUs, BMCs and other devices that switch power.'),
     proxmox,
     guests,
     nodes,
@@ -51,7 +51,7 @@ export function configurationSchema(registries: Registries) {
       .array(channel(registries.channels))
       .max(MAX_ENTRIES)
       .prefault([])
-      .describe('Ways to notify a person: a chat, a phone, e-mail, a program of your own.'),
+      .describe('Notification channels, such as chat, push messages, e-mail or your own program.'),
     alerts,
     hooks,
     relay,
@@ -61,7 +61,7 @@ export function configurationSchema(registries: Registries) {
       .max(MAX_ENTRIES)
       .prefault([])
       .describe(
-        'Outside services that get a regular heartbeat and notice when it stops. It is sent only while the watchdog is proved healthy.',
+        'External services that receive a regular heartbeat and alert you when it stops. It is sent only while the watchdog is healthy.',
       ),
     deadman: deadman(registries.probes),
     images,

@@ -15,12 +15,12 @@ export function heartbeat(heartbeats: Registries['heartbeats']) {
       if (key in declaration.schema.shape) throw new TypeError(`heartbeat ${declaration.type} declares the key ${key}`)
     }
     return declaration.schema.safeExtend({
-      name: entryName().describe('Name of the heartbeat, in messages and metrics.'),
-      type: z.literal(declaration.type).describe('Which service it is.'),
+      name: entryName().describe('Name of the heartbeat, used in messages and metrics.'),
+      type: z.literal(declaration.type).describe('The service that receives the heartbeat.'),
       every: duration(12_000, DAY_MS)
         .prefault('60s')
         .describe(
-          'Time between two heartbeats. Services take no more than five a minute. For `uptime-kuma`, give the heartbeat interval of its monitor: it is called three times per interval, since it tolerates no late call.',
+          'Time between two heartbeats. Services accept at most five per minute. For `uptime-kuma`, give the heartbeat interval of its monitor: it is called three times per interval, since it tolerates no late call.',
         ),
     })
   })
@@ -28,21 +28,21 @@ export function heartbeat(heartbeats: Registries['heartbeats']) {
 }
 
 const expectation = section({
-  name: entryName().describe('Name of the sender: it calls /heartbeats/NAME.'),
+  name: entryName().describe('Name of the sender, which must call /heartbeats/NAME.'),
   everyMs: duration(1000, 30 * DAY_MS)
     .optional()
-    .describe('The time between two heartbeats. Without it the true period is learned.'),
+    .describe('Expected time between two heartbeats. If it is not set, the watchdog learns it.'),
   graceMs: duration(0, 30 * DAY_MS)
     .optional()
-    .describe('How late a heartbeat may be. Default: twice the period, at least 90 s.'),
+    .describe('How late a heartbeat may be. Default: twice the period, at least `90s`.'),
   alert: z
     .array(matcher())
     .min(1)
     .optional()
     .describe(
-      'An alert that comes in by /hooks/alertmanager and is a sign of life, such as `[alertname=Watchdog]`. Nobody is notified of it.',
+      'Matchers for an alert received at /hooks/alertmanager that counts as the heartbeat, such as `[alertname=Watchdog]`. That alert is not forwarded.',
     ),
-  token: secret('token').optional().describe('Bearer token of this sender. Default: that of `hooks`.'),
+  token: secret('token').optional().describe('Bearer token of this sender. Default: the token of `hooks`.'),
 })
 
 /** Returns the schema of the dead man's switch, which monitors another site from outside. */
@@ -58,17 +58,17 @@ export function deadman(probes: Registries['probes']) {
     probe: z
       .array(
         section({
-          name: entryName().describe('Name of the address, in messages.'),
-          address: networkAddress().describe('A public address of the site that is watched from outside.'),
-          probes: probeList(probes, ['https']).describe('The probes of each round.'),
+          name: entryName().describe('The name used for this address in messages.'),
+          address: networkAddress().describe('A public address of the monitored site.'),
+          probes: probeList(probes, ['https']).describe('The probes to run in each round.'),
         }),
       )
       .max(MAX)
       .prefault([])
-      .describe('Addresses that are watched from outside, so that a site that is down as a whole still pages.'),
+      .describe('Addresses to probe from outside, so that you are notified even if the whole site is down.'),
   })
     .prefault({})
     .describe(
-      'The dead man’s switch for another watchdog: on a machine elsewhere this section and a channel are enough.',
+      'Makes this instance a dead man’s switch for a watchdog at another site. It needs only this section and a channel.',
     )
 }

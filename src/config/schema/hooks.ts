@@ -7,8 +7,8 @@ const MEBIBYTE = 1024 * 1024
 
 /** The webhooks that receive alerts from other systems. */
 export const hooks = section({
-  token: secret('token').optional().describe('Bearer token that callers must show (`Authorization: Bearer ...`).'),
-  username: z.string().min(1).optional().describe('For callers that know only basic authentication.'),
+  token: secret('token').optional().describe('Bearer token that callers must send (`Authorization: Bearer ...`).'),
+  username: z.string().min(1).optional().describe('Username for callers that support only basic authentication.'),
   password: secret().optional().describe('The password for `username`.'),
   maxBodyBytes: z
     .int()
@@ -18,11 +18,11 @@ export const hooks = section({
     .describe('The largest request body that is accepted.'),
 })
   .refine((given) => given.token !== undefined || given.password !== undefined, {
-    error: 'a token, or a username with a password, is expected: without one nobody could be let in',
+    error: 'a token, or a username with a password, is expected: otherwise no caller could authenticate',
   })
   .refine((given) => (given.username === undefined) === (given.password === undefined), {
     path: ['username'],
-    error: 'a username and a password belong together',
+    error: 'a username and a password must be set together',
   })
   .optional()
   .describe('Accepts alerts on the HTTP port: /hooks/alertmanager, /hooks/proxmox, /hooks/generic. See docs/hooks.md.')
@@ -34,10 +34,10 @@ export const relay = section({
   waitMs: duration(0, 3_600_000)
     .prefault('0s')
     .describe(
-      'How long this relay holds what came in by a hook, and then asks the other one whether it delivered it. `0s` for the first relay; such as `30s` for the second.',
+      'How long this relay holds an incoming alert before asking the other relay whether it was delivered. Use `0s` on the first relay and about `30s` on the second.',
     ),
 })
   .optional()
   .describe(
-    'A second watchdog elsewhere that gets the same hooks: one of them delivers, and the other does when it cannot.',
+    'Pairs this watchdog with a second one that receives the same webhooks. One delivers the alerts, and the other takes over if that fails.',
   )

@@ -19,7 +19,7 @@ const powerRefs = () =>
         device: z.string().min(1).describe('Name of a power device.'),
         outlet: outletNumber()
           .optional()
-          .describe('Its outlet. Left out for a device that is one switch, such as a BMC.'),
+          .describe('The outlet on that device. Omit it for a device that is a single switch, such as a BMC.'),
       }),
     )
     .max(MAX_SUPPLIES)
@@ -27,12 +27,12 @@ const powerRefs = () =>
 
 export function host(probes: Registries['probes']) {
   return section({
-    name: entryName().describe('Name of the host: in messages, metrics and commands.'),
-    address: networkAddress().describe('Host name or IP address that is probed. An address does not depend on DNS.'),
+    name: entryName().describe('Name of the host, used in messages, metrics and commands.'),
+    address: networkAddress().describe('Host name or IP address to probe. An IP address keeps working if DNS fails.'),
     cluster: entryName()
       .default('default')
       .describe(
-        'Hosts of one cluster are judged together: when too many stop responding at once, the cause is rarely the hosts.',
+        'The cluster that the host belongs to. If too many hosts of one cluster stop responding at once, the watchdog suspects a shared cause and holds back.',
       ),
     node: entryName()
       .optional()
@@ -40,26 +40,32 @@ export function host(probes: Registries['probes']) {
         'Name of its Proxmox node, or `none` if it is not one. Needed only if neither its name nor its address identifies the node.',
       ),
     probes: probeList(probes, DEFAULT_HOST_PROBES).describe(
-      'The probes of each round: names of kinds, or maps of a kind to its settings. Any reply counts as a sign of life.',
+      'The probes to run in each round, each given by name or as a map with settings. Any reply counts as a sign of life.',
     ),
     power: powerRefs().describe(
-      'The outlets that feed it. All of one list switch together: two supplies are two entries. None: only watched.',
+      'The outlets that power the host, one entry per power supply. They are switched together. Without any, the host is only monitored.',
     ),
-    fallback: powerRefs().describe('What is tried where `power` cannot be switched, such as its BMC.'),
+    fallback: powerRefs().describe('The device to use if `power` cannot be switched, such as the host’s BMC.'),
     wakeOnLan: section({
-      mac: macAddress().describe('Hardware address of the network card that wakes the host.'),
+      mac: macAddress().describe('MAC address of the network card that wakes the host.'),
       broadcast: z
         .ipv4('an IPv4 address such as 192.168.1.255 is expected')
         .default('255.255.255.255')
-        .describe("Where the packets go. With several networks, the broadcast address of the host's."),
-      port: port().default(9).describe('Their UDP port.'),
+        .describe(
+          'Destination of the magic packets. With several networks, use the broadcast address of the host’s network.',
+        ),
+      port: port().default(9).describe('UDP port for the magic packets.'),
     })
       .optional()
-      .describe('Starts a host that stays off: after the watchdog has turned its power on, and on `outlets on`.'),
+      .describe(
+        'Wakes a host that does not boot by itself, after the watchdog restores its power and on `outlets on`.',
+      ),
     runsHere: z
       .boolean()
       .default(false)
-      .describe('The watchdog itself runs on this host or on a guest of it: it is never cycled automatically.'),
+      .describe(
+        'Set this if the watchdog runs on this host or in one of its guests. The host is then never power-cycled automatically.',
+      ),
     offHoldMs: offHold().optional().describe('Overrides `recovery.offHold` for this host.'),
     bootGraceMs: bootGrace().optional().describe('Overrides `recovery.bootGrace` for this host.'),
     onWedged: onWedged.optional().describe('Overrides `recovery.onWedged` for this host.'),
@@ -86,7 +92,7 @@ export function sharedNodeFindings(hosts: readonly { name: string; cluster: stri
 export function reference(probes: Registries['probes']) {
   return section({
     name: entryName().describe('Name of the reference, such as `gateway`.'),
-    address: networkAddress().describe('Host name or IP address that is probed.'),
-    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes of each round.'),
+    address: networkAddress().describe('Host name or IP address to probe.'),
+    probes: probeList(probes, DEFAULT_REFERENCE_PROBES).describe('The probes to run in each round.'),
   })
 }

@@ -12,8 +12,8 @@ const HTTPS_OR_LOOPBACK = /^https:|^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\
 const roles = {
   operators: texts
     .default([])
-    .describe('Groups whose members may read and act; `"*"` for everybody who logs in there.'),
-  viewers: texts.default([]).describe('Groups whose members may only read; `"*"` for everybody who logs in there.'),
+    .describe('Groups whose members may read and act. `"*"` matches every authenticated user.'),
+  viewers: texts.default([]).describe('Groups whose members may only read. `"*"` matches every authenticated user.'),
 }
 const hasRole = (given: Record<keyof typeof roles, readonly string[]>) =>
   given.operators.length + given.viewers.length > 0
@@ -21,14 +21,16 @@ const ROLE_EXPECTED = 'a group in `operators` or `viewers` is expected: without 
 
 const tls = section({
   certificateFile: text.describe('PEM file with the certificate, followed by its chain.'),
-  keyFile: text.describe('PEM file with its unencrypted key.'),
+  keyFile: text.describe('PEM file with the unencrypted private key.'),
 })
 
 const proxy = section({
-  secret: secret('token').describe('What the proxy sends as `X-Proxy-Secret`. Without it the headers are ignored.'),
+  secret: secret('token').describe(
+    'The secret that the proxy sends as `X-Proxy-Secret`. Without it the headers are ignored.',
+  ),
   userHeader: header.default('Remote-User').describe('The header with the name of the user.'),
   groupsHeader: header.default('Remote-Groups').describe('The header with the groups of the user.'),
-  groupsSeparator: text.default(',').describe('What separates the groups in that header.'),
+  groupsSeparator: text.default(',').describe('The separator between groups in `groupsHeader`.'),
   ...roles,
 }).refine(hasRole, ROLE_EXPECTED)
 
@@ -37,9 +39,9 @@ const openId = section({
     .string()
     .refine((url) => isPlainUrl(url) && HTTPS_OR_LOOPBACK.test(url), 'an address with https:// is expected')
     .describe('The issuer, exactly as the provider gives it. Plain HTTP is accepted only on this machine.'),
-  clientId: text.describe('The client that is registered there.'),
+  clientId: text.describe('The client ID registered with the provider.'),
   clientSecret: secret().describe(
-    'Its secret, sent as `client_secret_basic`, or as `client_secret_post` if the provider refuses its encoded characters there.',
+    'The client secret. It is sent as `client_secret_basic`, or as `client_secret_post` if the provider rejects its URL-encoded form.',
   ),
   label: text.default('single sign-on').describe('The name of the provider on the login button.'),
   scopes: texts.default(['profile', 'email', 'groups']).describe('The scopes to ask for, besides `openid`.'),
@@ -56,7 +58,7 @@ export const http = section({
     .transform((url) => new URL(url).href.replace(/\/+$/, ''))
     .optional()
     .describe(
-      'The address at which people open the page. Notifications link to it. Unless it names `localhost` or a loopback address, this machine needs a login like any other.',
+      'The public URL of the page, used for links in notifications. Unless it is `localhost` or a loopback address, requests from this machine also need a login.',
     ),
   read: z
     .enum(['local', 'everybody', 'login'])
@@ -67,14 +69,14 @@ export const http = section({
   tls: tls
     .optional()
     .describe(
-      'Serves HTTPS instead of HTTP on the port. The files are read again when they change. A relative path is taken from the folder of this file.',
+      'Serves HTTPS instead of HTTP on the port. The files are read again when they change. A relative path is resolved against the folder of this file.',
     ),
-  proxy: proxy.optional().describe('Accepts the login that a reverse proxy has done.'),
+  proxy: proxy.optional().describe('Trusts users who were authenticated by a reverse proxy.'),
   openId: openId.optional().describe('Login by OpenID Connect. Needs `url`.'),
 })
   .refine((given) => given.openId === undefined || given.url !== undefined, {
     path: ['openId'],
-    error: 'http.url is needed too: the provider sends people back to that address',
+    error: 'http.url is needed too: the provider redirects users back to that address',
   })
   .prefault({})
   .describe('The page, metrics and the HTTP API, and who may use them. See docs/access.md.')

@@ -4,8 +4,8 @@ import { duration, secret } from '../values.ts'
 import { section } from './section.ts'
 
 const account = {
-  username: z.string().min(1).optional().describe('For a login.'),
-  password: secret('token').optional().describe('The password or access token of that user; reading is enough.'),
+  username: z.string().min(1).optional().describe('The username to log in with.'),
+  password: secret('token').optional().describe('The password or access token of that user. Read access is enough.'),
 }
 const isWhole = ({ username, password }: { username?: unknown; password?: unknown }) => !username === !password
 const HALF_A_LOGIN = 'a login needs both username and password'
@@ -17,16 +17,16 @@ const repository = section({
       /^(?:https?|file):\/\/[^@\s]+$/,
       'an https:// address without a login is expected; use username and password',
     )
-    .describe('Its address: `https://`, `http://` or `file://`.'),
-  branch: z.string().min(1).optional().describe('If not the default branch.'),
+    .describe('URL of the repository: `https://`, `http://` or `file://`.'),
+  branch: z.string().min(1).optional().describe('The branch to check, if not the default one.'),
   ...account,
 }).refine(isWhole, HALF_A_LOGIN)
 
 const registry = section({
   registry: z
     .string()
-    .regex(/^[^/@\s]+$/, 'a host with an optional port is expected, as references have it')
-    .describe('As references name it, such as `docker.io` or `registry.lan:5000`.'),
+    .regex(/^[^/@\s]+$/, 'a host with an optional port is expected, as in an image reference')
+    .describe('The registry as it appears in image references, such as `docker.io` or `registry.lan:5000`.'),
   url: z
     .string()
     .refine(
@@ -34,16 +34,19 @@ const registry = section({
       'http://HOST or https://HOST is expected',
     )
     .optional()
-    .describe('Where to ask instead: the same host by `http://`, or a mirror.'),
+    .describe('The URL to query instead, such as a mirror or the same host over `http://`.'),
   tls: pinning().optional(),
   ...account,
 }).refine(isWhole, HALF_A_LOGIN)
 
 export const images = section({
   paths: z.array(z.string().min(1)).prefault([]).describe('Folders and files to search for image references.'),
-  repositories: z.array(repository).prefault([]).describe('Git repositories, cloned anew for each check. Needs `git`.'),
+  repositories: z
+    .array(repository)
+    .prefault([])
+    .describe('Git repositories, cloned again for each check. Needs `git`.'),
   everyMs: duration(3_600_000).prefault('1d').describe('Time between checks; at least an hour.'),
-  ignore: z.array(z.string().min(1)).prefault([]).describe('Images and files to leave out; `*` stands for any text.'),
+  ignore: z.array(z.string().min(1)).prefault([]).describe('Images and files to leave out; `*` matches any text.'),
   registries: z.array(registry).prefault([]).describe('Registries that need a login, a certificate or plain HTTP.'),
 })
   .refine(

@@ -44,7 +44,7 @@ const bootGate = section({
   intervalMs: duration(1_000, MINUTE_MS).prefault('2s').describe('Pause between two attempts.'),
   timeoutMs: duration(1_000, 60 * MINUTE_MS)
     .prefault('5m')
-    .describe('After this the guests start anyway, with an alert.'),
+    .describe('After this time the guests start anyway, with an alert.'),
   except: z
     .array(entryName())
     .prefault([])
@@ -52,7 +52,10 @@ const bootGate = section({
 })
 
 const networkRescue = section({
-  enabled: z.boolean().default(true).describe('Whether the nodes do this. With `mode: dry-run` they only log it.'),
+  enabled: z
+    .boolean()
+    .default(true)
+    .describe('Enables the network rescue. With `mode: dry-run` the nodes only log what they would do.'),
   ignore: z
     .array(z.string().regex(/^\w[\w.-]{0,14}$/, 'the name of an interface, such as vmbr1, is expected'))
     .prefault([])
@@ -72,7 +75,7 @@ export const nodes = section({
     .optional()
     .describe('The hosts that have the package. By default, every host of a cluster under `proxmox`.'),
   bootGate: bootGate.prefault({}).describe('What must be ready before a node starts its guests at boot.'),
-  networkRescue: networkRescue.prefault({}).describe('A bridge that has lost its address gets it back.'),
+  networkRescue: networkRescue.prefault({}).describe('Restores the address of a bridge that has lost it.'),
   pinInterfaces: z
     .boolean()
     .default(false)

@@ -12,9 +12,9 @@ const endpoint = z
   )
 
 const tls = section({
-  caFile: text.optional().describe('PEM file with the authority that signed etcd’s certificates.'),
-  certificateFile: text.optional().describe('PEM file with the client certificate, where etcd asks for one.'),
-  keyFile: text.optional().describe('PEM file with its unencrypted key.'),
+  caFile: text.optional().describe('PEM file with the CA that signed etcd’s certificates.'),
+  certificateFile: text.optional().describe('PEM file with the client certificate, if etcd requires one.'),
+  keyFile: text.optional().describe('PEM file with the unencrypted private key.'),
 }).refine(
   ({ certificateFile, keyFile }) => (certificateFile === undefined) === (keyFile === undefined),
   '`certificateFile` and `keyFile` are expected together',
@@ -22,7 +22,7 @@ const tls = section({
 
 const login = section({
   username: text.describe('A user of etcd with `readwrite` on the prefix.'),
-  password: secret().describe('Its password.'),
+  password: secret().describe('The password of the etcd user.'),
 })
 
 export const pair = section({
@@ -31,16 +31,16 @@ export const pair = section({
     .string()
     .regex(/^[\w./-]{1,200}$/, 'letters, digits, dots, dashes, underscores and slashes are expected')
     .default('/proxmox-watchdog')
-    .describe('Where the keys are kept in etcd. Instances with the same prefix share one leader.'),
+    .describe('The key prefix in etcd. Instances with the same prefix share one leader.'),
   name: entryName().optional().describe('The name of this instance. Default: the name of the machine.'),
   observer: z.boolean().default(false).describe('This instance only reports what it sees, and never leads.'),
   tls: tls
     .optional()
-    .describe('Certificates for https endpoints. A relative path is taken from the folder of this file.'),
-  login: login.optional().describe('For an etcd with authentication enabled.'),
+    .describe('Certificates for https endpoints. A relative path is resolved against the folder of this file.'),
+  login: login.optional().describe('Credentials, if etcd has authentication enabled.'),
   leaseMs: duration(2_000, 300_000)
     .prefault('15s')
-    .describe('How long a leader may go unheard before another takes over.'),
+    .describe('How long the leader may fail to renew its lease before another instance takes over.'),
   timeoutMs: duration(100, 60_000).prefault('2s').describe('How long one endpoint may take to answer.'),
   witnesses: z
     .int()
@@ -48,9 +48,11 @@ export const pair = section({
     .max(8)
     .default(1)
     .describe(
-      'How many other instances must have probed a host before it is power-cycled. With fewer, the guard `alone` holds.',
+      'How many other instances must have probed a host before it is power-cycled. With fewer, the `alone` guard blocks the power cycle.',
     ),
-  aloneForMs: duration(0, 86_400_000).prefault('15m').describe('How long the guard `alone` holds a dead host.'),
+  aloneForMs: duration(0, 86_400_000)
+    .prefault('15m')
+    .describe('How long the `alone` guard delays the power cycle of a dead host.'),
   whenAlone: z
     .enum(['act', 'hold'])
     .default('act')
@@ -60,11 +62,14 @@ export const pair = section({
 })
   .refine(({ timeoutMs, leaseMs }) => !(3 * timeoutMs > leaseMs), {
     path: ['timeout'],
-    error: 'at most a third of `lease` is expected: one member of etcd that hangs must not cost the lead',
+    error:
+      'at most a third of `lease` is expected, so that one hanging etcd member does not make the leader lose its lease',
   })
   .refine(({ tls, endpoints }) => tls === undefined || endpoints.every((url) => url.startsWith('https:')), {
     path: ['tls'],
     error: 'every endpoint must begin with https:// for certificates to be used',
   })
   .optional()
-  .describe('Runs this watchdog as one of several, of which one acts. A change needs a restart. See docs/pair.md.')
+  .describe(
+    'Runs several instances of the watchdog, of which only the leader acts. A change needs a restart. See docs/pair.md.',
+  )

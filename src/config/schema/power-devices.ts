@@ -26,23 +26,25 @@ const outlet = section({
   protected: z
     .boolean()
     .default(false)
-    .describe('Never switched automatically, and by hand only with `--protected`. No host may be mapped to it.'),
+    .describe(
+      'A protected outlet is never switched automatically, and manually only with `--protected`. No host may be mapped to it.',
+    ),
   maxWatts: z
     .number()
     .positive('more than 0 watts are expected')
     .max(100_000)
     .default(DEFAULT_MAX_WATTS)
-    .describe('Drawing more watts than this for long raises an alert.'),
+    .describe('An alert fires if the outlet keeps drawing more than this many watts.'),
 })
 
 /** The keys that all power devices have. */
 const ownKeys = {
-  name: entryName().describe('Name of the device, by which hosts refer to it.'),
+  name: entryName().describe('Name of the device. Hosts refer to it by this name.'),
   outlets: z
     .array(outlet)
     .max(MAX_OUTLETS)
     .prefault([])
-    .describe('Outlets that need a label, protection or a limit. Those that hosts use need not be listed.'),
+    .describe('Outlets that need a label, protection or a limit. Other outlets do not need to be listed.'),
 }
 
 export type ParsedDevice = Readonly<z.output<z.ZodObject<typeof ownKeys>> & { driver: string }>
@@ -54,7 +56,7 @@ export function powerDevice(drivers: Registries['drivers']) {
       // A driver that declared one of these keys would silently shadow the common one.
       if (key in declaration.schema.shape) throw new TypeError(`driver ${declaration.driver} declares the key ${key}`)
     }
-    const driver = z.literal(declaration.driver).describe('Which driver speaks to the device.')
+    const driver = z.literal(declaration.driver).describe('The driver that controls the device.')
     return declaration.schema.safeExtend({ ...ownKeys, driver })
   })
   return z.discriminatedUnion('driver', variants as never)

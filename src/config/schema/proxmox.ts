@@ -13,7 +13,7 @@ const USER = /^[^\s@!=]+@[A-Za-z][\w.-]*$/
 const endpoint = section({
   url: z
     .url({ protocol: /^https$/, error: 'an address such as https://192.168.1.105:8006 is expected' })
-    .describe('The API of one node: its own address, not one that several nodes share.'),
+    .describe('The API URL of one node. Use the node’s own address, not one that several nodes share.'),
   node: entryName()
     .optional()
     .describe('The name that the node has in the cluster. If another node answers at this URL, that is reported.'),
@@ -25,7 +25,7 @@ const ssh = section({
     .string()
     .regex(/^[a-z_][a-z0-9_-]{0,31}$/, 'the name of a user is expected')
     .default('root')
-    .describe('Who logs in.'),
+    .describe('The SSH user.'),
   keyFile: z
     .string()
     .startsWith('/', 'an absolute path is expected')
@@ -34,43 +34,43 @@ const ssh = section({
 })
   .optional()
   .describe(
-    'For what the API cannot show or do: the facts for `audit`, `nodes`, `node-watchdog disarm --for-good`, and `updates`.',
+    'SSH access to the nodes, for tasks that the API cannot do. It is used by `audit`, `nodes`, `node-watchdog disarm --for-good`, and `updates`.',
   )
 
 const cluster = section({
   cluster: entryName()
     .default('default')
-    .describe('Name of the cluster: the `cluster` of the hosts that are its nodes.'),
+    .describe('Name of the cluster. It must match the `cluster` key of the hosts that are its nodes.'),
   endpoints: z
     .array(endpoint)
     .min(1, 'at least one endpoint is expected')
     .max(MAX)
-    .describe('One for each node, so that each is asked for its own view.'),
+    .describe('The API endpoints. List every node, so that each can report its own view of the cluster.'),
   token: section({
     id: z
       .string()
       .regex(TOKEN_ID, 'a token such as watchdog@pve!watchdog is expected')
       .describe('User, realm and name of the token.'),
-    secret: secret('token').describe('Its secret.'),
+    secret: secret('token').describe('The secret of the token.'),
   })
     .optional()
-    .describe('An API token; `proxmox-watchdog proxmox role` prints how to make it.'),
+    .describe('An API token; `proxmox-watchdog proxmox role` prints the commands that create it.'),
   login: section({
     username: z.string().regex(USER, 'a user such as watchdog@pve is expected').describe('User and realm.'),
     password: secret().describe('The password.'),
   })
     .optional()
-    .describe('A user in place of a token.'),
+    .describe('A username and password to use instead of a token.'),
   tls: pinning().optional(),
   pollMs: duration(5_000, 5 * MINUTE_MS)
     .prefault('15s')
-    .describe('Time between two polls of what changes fast. What changes slowly is polled less often.'),
-  timeoutMs: duration(500, MINUTE_MS).prefault('10s').describe('Longest wait for one answer.'),
+    .describe('Time between two polls of fast-changing data. Other data is polled less often.'),
+  timeoutMs: duration(500, MINUTE_MS).prefault('10s').describe('Timeout for one request.'),
   journals: z
     .boolean()
     .default(true)
     .describe(
-      'Keep a copy of the end of every node’s journal here, so that its last lines survive it. Needs Sys.Syslog.',
+      'Keep a copy of the end of every node’s journal here, so that its last lines survive a crash. Needs Sys.Syslog.',
     ),
   ssh,
 }).refine((given) => (given.token === undefined) !== (given.login === undefined), {
@@ -82,15 +82,15 @@ export const proxmox = z
   .array(cluster)
   .max(MAX)
   .prefault([])
-  .describe('Proxmox clusters whose API is read: what the nodes see of each other, guests, storage, backups.')
+  .describe('Proxmox clusters to monitor through their API, including membership, guests, storage and backups.')
 
 export const guests = section({
   startMissed: z
     .boolean()
     .default(false)
     .describe(
-      'Once per boot, start guests that should have started with their node and did not: in start order, once their ' +
-        'storage is there, only where the cluster has quorum and HA does not manage them. Needs VM.PowerMgmt.',
+      'Once per boot, start guests that should have started with their node but did not. They start in order once their ' +
+        'storage is available, if the cluster has quorum and HA does not manage them. Needs VM.PowerMgmt.',
     ),
   watchdogPrivileges: z
     .enum(['none', 'read', 'manage'])
@@ -109,7 +109,7 @@ export const guests = section({
   recovery: section({
     afterMs: duration(2 * MINUTE_MS, DAY_MS)
       .prefault('5m')
-      .describe('How long a VM must show no sign of life.'),
+      .describe('How long a VM must be unresponsive before it is reset.'),
     bootGraceMs: duration(MINUTE_MS, DAY_MS)
       .prefault('10m')
       .describe('How long after a start or reset a VM is left alone.'),
@@ -118,17 +118,17 @@ export const guests = section({
       .min(1)
       .max(100)
       .default(2)
-      .describe('Resets of one VM in one outage; then it is left to a person.'),
-    maxResetsPerDay: z.int().min(1).max(100).default(4).describe('Resets of one VM in any 24 hours.'),
+      .describe('Maximum number of resets of one VM per outage. After that, manual action is needed.'),
+    maxResetsPerDay: z.int().min(1).max(100).default(4).describe('Maximum number of resets of one VM in any 24 hours.'),
     clearAfterHealthyMs: duration(MINUTE_MS, DAY_MS)
       .prefault('30m')
       .describe('An outage is over once the agent has answered for this long.'),
   })
     .prefault({})
-    .describe('The timing and budget of `recover`.'),
+    .describe('Timing and limits for `recover`.'),
 })
   .prefault({})
-  .describe('What is done about the guests of the Proxmox clusters.')
+  .describe('Automatic actions on the guests of the Proxmox clusters.')
 
 export const netconsole = section({
   listen: networkAddress().default('0.0.0.0').describe('Address to listen on.'),

@@ -12,23 +12,18 @@ const MAX_TIMER_MS = 20 * DAY_MS
 export const mode = z
   .enum(['dry-run', 'act'])
   .default('dry-run')
-  .describe(
-    '`dry-run` watches, decides and reports each power cycle that would have happened, but switches nothing. `act` switches.',
-  )
+  .describe('`dry-run` only reports the power cycles that would have happened. `act` carries them out.')
 
 export const stateDirectory = z
   .string()
   .min(1)
   .default(USUAL_STATE_DIRECTORY)
   .describe(
-    'Where the state, the socket and the breadcrumbs of outlets that are off are kept. Must survive a restart of the machine. A relative path is taken from the folder of this file. systemd’s STATE_DIRECTORY counts where this is not given.',
+    'The directory for the state, the control socket and the records of outlets that are off. It must survive a reboot. A relative path is resolved against the folder of this file. If it is not set, systemd’s STATE_DIRECTORY is used.',
   )
 
 export const log = section({
-  level: z
-    .enum(['debug', 'info', 'warn', 'error'])
-    .default('info')
-    .describe('The least important level that is logged.'),
+  level: z.enum(['debug', 'info', 'warn', 'error']).default('info').describe('The minimum level of log messages.'),
 })
   .prefault({})
   .describe('The log on standard output.')
@@ -37,12 +32,12 @@ export const history = section({
   keepMs: duration(HOUR_MS).prefault('90d').describe('How long events are kept.'),
 })
   .prefault({})
-  .describe('The history of events in the state.')
+  .describe('The stored event history.')
 
 export const rounds = section({
   intervalMs: duration(100, HOUR_MS)
     .prefault('30s')
-    .describe('Time between the starts of two rounds. Every probe must be able to end within it.'),
+    .describe('Time between the starts of two rounds. It must be longer than the timeout of every probe.'),
   failureThreshold: z
     .int()
     .min(1)
@@ -51,7 +46,7 @@ export const rounds = section({
     .describe('Consecutive rounds with no reply after which a host counts as dead.'),
 })
   .prefault({})
-  .describe('Each round asks every host and reference once, all together.')
+  .describe('Each round probes all hosts and references once, in parallel.')
 
 export const onWedged = z.enum(['alert', 'cycle'])
 
@@ -59,36 +54,43 @@ export const offHold = () => duration(100, DAY_MS)
 export const bootGrace = () => duration(0, DAY_MS)
 
 export const recovery = section({
-  offHoldMs: offHold().prefault('10m').describe('How long a host stays off, between the verified OFF and the ON.'),
+  offHoldMs: offHold()
+    .prefault('10m')
+    .describe('How long a host stays off in a power cycle, counted from when its outlets are confirmed off.'),
   bootGraceMs: bootGrace()
     .optional()
     .describe(
-      'How long after an ON or a blackout a host that is not responding may still be booting. Default: the value of `offHold`.',
+      'How long a host may take to boot after it is turned on or after a blackout. Default: the value of `offHold`.',
     ),
   startupGraceMs: duration(0, DAY_MS)
     .optional()
     .describe(
-      'How long after the start of the watchdog nothing is cut. Default: `rounds.interval` times `rounds.failureThreshold`.',
+      'How long the watchdog waits after starting before it power-cycles any host. Default: `rounds.interval` times `rounds.failureThreshold`.',
     ),
   maxCyclesPerOutage: z
     .int()
     .min(1)
     .max(100)
     .default(5)
-    .describe('Power cycles of one host in one outage; then it is left to a person.'),
-  maxCyclesPerDay: z.int().min(1).max(100).default(8).describe('Power cycles of one host in any 24 hours.'),
+    .describe('Maximum number of power cycles of one host per outage. After that, manual action is needed.'),
+  maxCyclesPerDay: z
+    .int()
+    .min(1)
+    .max(100)
+    .default(8)
+    .describe('Maximum number of power cycles of one host in any 24 hours.'),
   clearAfterHealthyMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
-    .describe('A host that was healthy for this long has ended its outage: its counter is reset.'),
+    .describe('An outage ends, and its count of power cycles is reset, once the host has been healthy for this long.'),
   cycleSpacingMs: duration(0, DAY_MS)
     .prefault('60s')
     .describe('Minimum time between the end of one power cycle and the start of the next, of any host.'),
   onWedged: onWedged
     .default('alert')
-    .describe('What to do where the kernel of a host answers but its userland does not: `alert` only, or `cycle`.'),
+    .describe('What to do if a host’s kernel responds but its services do not: `alert` only, or `cycle`.'),
   heldAlertAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('15m')
-    .describe('A dead host that a guard holds back for longer than this is reported again, as an alert.'),
+    .describe('An alert fires if a guard blocks the power cycle of a dead host for longer than this.'),
   standbyWatts: z
     .number()
     .min(0)
@@ -100,12 +102,12 @@ export const recovery = section({
   stormCanaryAfterMs: duration(0, MAX_TIMER_MS)
     .prefault('30m')
     .describe(
-      'When too many hosts stop responding at once while the references respond, one host is tried after this time.',
+      'When too many hosts stop responding at once while the references respond, one host is power-cycled as a trial after this time.',
     ),
 })
   .prefault({})
-  .describe('When a dead host is power-cycled, and when that stops.')
+  .describe('Timing and limits for power-cycling dead hosts.')
 
 export const deviceCheck = duration(100, DAY_MS)
   .prefault('60s')
-  .describe('Time between two checks of each power device, so that a broken one is known before it is needed.')
+  .describe('Time between two checks of each power device, to find a broken one before it is needed.')

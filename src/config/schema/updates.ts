@@ -29,18 +29,18 @@ export const updates = section({
     .max(MAX)
     .prefault([])
     .describe('When the update of a host may begin, such as `saturday 02:00-05:00`. Default: at any time.'),
-  timeZone: timeZone().optional().describe('Time zone of the windows. Default: that of this machine.'),
+  timeZone: timeZone().optional().describe('Time zone of the windows. Default: this machine’s time zone.'),
   automatic: z.boolean().default(false).describe('Start a run whenever a window opens.'),
   blockingAlerts: z
     .array(matcher())
     .max(MAX)
     .prefault(['severity="critical"'])
-    .describe('No host is begun while an alert fires that matches one of these. Silenced alerts do not count.'),
+    .describe('No host update starts while a firing alert matches one of these. Silenced alerts do not count.'),
   canary: section({
     host: z.string().min(1).describe('The host that is updated first.'),
     pauseMs: duration(0, 7 * DAY_MS)
       .prefault('30m')
-      .describe('How long it has to stay up before the next host is begun.'),
+      .describe('How long the canary must stay up before the next host is updated.'),
   })
     .optional()
     .describe('Try the update on one host first.'),
@@ -48,7 +48,7 @@ export const updates = section({
   changedFiles: z
     .enum(['keep', 'replace'])
     .default('keep')
-    .describe('What becomes of a configuration file that both you and its package have changed.'),
+    .describe('What to do with a configuration file that both you and its package have changed.'),
   drain: z
     .enum(['when-needed', 'always'])
     .default('when-needed')
@@ -77,7 +77,7 @@ export const updates = section({
     .min(0)
     .max(100)
     .default(50)
-    .describe('No host is begun while a UPS has less charge, in percent.'),
+    .describe('No host update starts while the charge of a UPS is below this percentage.'),
   twoNodes: z
     .enum(['refuse', 'disarm-ha'])
     .default('refuse')
@@ -86,7 +86,7 @@ export const updates = section({
     .enum(['alert', 'cycle'])
     .default('alert')
     .describe(
-      '`cycle` power-cycles a host whose reboot hangs, into the previous kernel where its boot loader allows that.',
+      '`cycle` power-cycles a host whose reboot hangs, and boots the previous kernel if its boot loader allows that.',
     ),
   waitDeadlineMs: deadline('45m').describe(
     'How long a run waits for a backup, a lock, Ceph or an alert before it pauses.',

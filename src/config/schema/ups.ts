@@ -11,22 +11,24 @@ const percent = () => z.number().min(0).max(100)
 
 const unit = section(
   {
-    name: entryName().describe('Name of the UPS, by which `ups.hosts` refers to it.'),
-    server: networkAddress().describe('Where upsd runs.'),
+    name: entryName().describe('Name of the UPS. `ups.hosts` refers to it by this name.'),
+    server: networkAddress().describe('Host name or IP address of upsd.'),
     port: port().default(3493).describe('TCP port of upsd.'),
     upsName: z
       .string()
       .regex(/^[\w.-]{1,64}$/, 'the name of a UPS at upsd is expected, such as ups')
       .default('ups')
-      .describe('Its name at upsd: `upsc -l` lists them.'),
+      .describe('The name of the UPS in upsd, as `upsc -l` lists it.'),
     login: section({
       username: z.string().min(1).describe('A user of upsd.users with `upsmon secondary`.'),
-      password: secret().describe('Its password.'),
+      password: secret().describe('The password of the upsd user.'),
     })
       .optional()
-      .describe('Without it nobody waits for the hosts: the primary may cut the power while they shut down.'),
+      .describe(
+        'Credentials for upsd. Without them, the primary upsmon does not wait for the hosts and may cut the power while they shut down.',
+      ),
     tls: pinning().optional(),
-    nominalWatts: z.number().positive().optional().describe('Its rated load in watts, if the UPS does not report it.'),
+    nominalWatts: z.number().positive().optional().describe('The rated load in watts, if the UPS does not report it.'),
     deadMs: duration(5_000, 10 * MINUTE_MS)
       .prefault('15s')
       .describe(
@@ -38,26 +40,34 @@ const unit = section(
 
 const fed = section({
   host: z.string().min(1).describe('Name of a host.'),
-  units: z.array(z.string().min(1)).min(1, 'at least one UPS is expected').max(8).describe('The UPSes that feed it.'),
+  units: z
+    .array(z.string().min(1))
+    .min(1, 'at least one UPS is expected')
+    .max(8)
+    .describe('The UPSes that power the host.'),
   onBatteryWhen: z
     .enum(['any', 'all'])
     .default('any')
-    .describe('With several: whether it is on battery when any of them is, or only when all are.'),
+    .describe('Whether a host with several UPSes counts as on battery when any of them is, or only when all are.'),
   shutdownBy: z
     .array(z.enum(['api', 'ssh']))
     .max(2)
     .optional()
-    .describe('How it is shut down, the next way after two refusals. By default what `proxmox` has for its cluster.'),
+    .describe(
+      'The methods for shutting the host down. The next one is tried after two failures. Default: those configured for its cluster under `proxmox`.',
+    ),
   startBy: z
     .array(z.enum(['firmware', 'wake', 'outlet']))
     .max(3)
     .optional()
     .describe(
-      'How it comes back, one way after the other: `firmware` waits for its own setting, `wake` sends a magic packet, `outlet` turns its power off and on once it is verified down. By default all that it has.',
+      'The methods for starting the host, tried in order. `firmware` waits for it to power on by itself, `wake` sends a magic packet, and `outlet` power-cycles it once it is confirmed down. Default: all that are available.',
     ),
   mac: macAddress()
     .optional()
-    .describe('For `wake`: the magic packet is then sent by the watchdog. Without it a running node has to do it.'),
+    .describe(
+      'The MAC address for `wake`. If it is set, the watchdog sends the magic packet itself; otherwise a running node must send it.',
+    ),
 })
 
 export const stage = section(
@@ -65,17 +75,17 @@ export const stage = section(
     name: entryName().describe('Name of the stage.'),
     afterMs: duration(0, 24 * HOUR_MS)
       .optional()
-      .describe('Time on battery after which it begins.'),
-    chargeBelowPercent: percent().optional().describe('It begins below this charge, in percent.'),
+      .describe('The stage begins after this time on battery.'),
+    chargeBelowPercent: percent().optional().describe('The stage begins when the charge falls below this percentage.'),
     runtimeBelowMs: duration(0, 24 * HOUR_MS)
       .optional()
-      .describe('It begins when the runtime that the UPS estimates falls below this.'),
+      .describe('The stage begins when the estimated runtime of the UPS falls below this.'),
     shedTags: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Guests with one of these tags are shut down.'),
     hosts: z.array(z.string().min(1)).max(MAX).prefault([]).describe('Hosts that are shut down, guests first.'),
   },
   { shedTags: 'shed' },
 ).refine((given) => (given.afterMs ?? given.chargeBelowPercent ?? given.runtimeBelowMs) !== undefined, {
-  error: 'a stage needs a time to begin: after, chargeBelow or runtimeBelow',
+  error: 'a stage needs a start condition: after, chargeBelow or runtimeBelow',
   path: ['after'],
 })
 
@@ -83,15 +93,15 @@ const stages = () => z.array(stage).max(16).optional()
 
 export const ups = section(
   {
-    units: z.array(unit).max(MAX).prefault([]).describe('UPSes, as upsd of Network UPS Tools serves them.'),
+    units: z.array(unit).max(MAX).prefault([]).describe('The UPSes to monitor through upsd (Network UPS Tools).'),
     hosts: z.array(fed).max(MAX).prefault([]).describe('Which host is powered by which UPS.'),
     primary: z
       .array(z.string().min(1))
       .max(MAX)
       .prefault([])
-      .describe('Hosts that go last and come back first. Without any, the first of `hosts`.'),
+      .describe('Hosts that shut down last and start first. Default: the first entry of `hosts`.'),
     stages: stages().describe(
-      'What is shut down, and when. By default after 5 min all but the primary hosts, and those after 15 min.',
+      'What is shut down, and when. By default, the primary hosts shut down after 15 min and all others after 5 min.',
     ),
     phases: stages().meta({
       deprecated: true,
@@ -101,7 +111,7 @@ export const ups = section(
     debounceMs: duration(0, 10 * MINUTE_MS)
       .prefault('30s')
       .describe('A power failure shorter than this is only recorded.'),
-    marginMs: duration(0, HOUR_MS).prefault('2m').describe('Battery time that the plan never counts on.'),
+    marginMs: duration(0, HOUR_MS).prefault('2m').describe('Battery runtime that the plan keeps in reserve.'),
     guestDownMs: duration(5_000, HOUR_MS)
       .prefault('3m')
       .describe('Shutdown timeout for a guest without a `down=` of its own.'),
@@ -116,18 +126,18 @@ export const ups = section(
       .describe('A node that has not shut down after this time is reported.'),
     haDeadlineMs: duration(10_000, HOUR_MS)
       .prefault('2m')
-      .describe('How long HA is given to let go; before pve-ha-manager 5.1.3 its LRMs have ten minutes more.'),
+      .describe('How long HA may take to disarm. Before pve-ha-manager 5.1.3, its LRMs get ten more minutes.'),
     stableMs: duration(0, 24 * HOUR_MS)
       .prefault('5m')
-      .describe('How long mains power must last before it counts as back.'),
+      .describe('How long mains power must last before it counts as restored.'),
     returnChargePercent: percent().default(20).describe('No host is started below this charge, in percent.'),
     firmwareWaitMs: duration(0, HOUR_MS).prefault('2m').describe('How long a host may take to start by itself.'),
     bootPatienceMs: duration(MINUTE_MS, 4 * HOUR_MS)
       .prefault('10m')
-      .describe('How long one way to start a host is tried.'),
+      .describe('How long to wait for a host to boot before trying the next start method.'),
     outletHoldMs: duration(2_000, HOUR_MS)
       .prefault('10s')
-      .describe('Between OFF and ON of an outlet that starts a host.'),
+      .describe('How long an outlet stays off when it is power-cycled to start a host.'),
   },
   { stableMs: 'stableFor' },
 )
@@ -136,4 +146,6 @@ export const ups = section(
     path: ['phases'],
   })
   .prefault({})
-  .describe('Power failures: what is shut down when, and how it comes back (docs/power-management-setup.md).')
+  .describe(
+    'The plan for shutting hosts down in a power failure and starting them afterwards (docs/power-management-setup.md).',
+  )

@@ -2,10 +2,10 @@
 export type Edit = { readonly index: number; readonly line: string; readonly words: string }
 
 /** The message for a leftover Markdown code fence. */
-export const FENCE_WORDS = 'this line is the code fence of a web page or a chat; delete it'
+export const FENCE_WORDS = 'this line is a Markdown code fence; delete it'
 
-export const DASH_WORDS = 'a dash is missing: it begins each entry of a list'
-export const CLOSING_WORDS = 'the quotes and brackets do not close each other'
+export const DASH_WORDS = 'the dash that begins a list entry is missing'
+export const CLOSING_WORDS = 'the quotes or brackets are not balanced'
 const KEY = /^(?:- +)*["']?[\w.-]+["']?\s*:(?:\s|$)/
 const BRACKETS = { '[': ']', '{': '}' } as const
 
@@ -21,8 +21,8 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   if (/^(?:```|~~~)/.test(rest)) put('', FENCE_WORDS)
   for (const changed of spaced(rest)) put(margin + changed, 'a space is missing')
   const words = margin.includes('\t')
-    ? 'a tab is used to indent, and YAML takes spaces only'
-    : 'the line is not indented like those that it belongs to'
+    ? 'the line is indented with a tab, but YAML allows only spaces'
+    : 'the indentation does not match the surrounding lines'
   // An empty section would be accepted at any indentation, so moving it proves nothing.
   const isEmpty = /:$/.test(rest) && !lines[index + 1]?.startsWith(`${margin} `)
   for (const width of isEmpty ? [] : margins(lines, index)) put(' '.repeat(width) + rest, words)
@@ -34,7 +34,7 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
     line.replaceAll(/(:\s+\d+),(\d{1,2}\s*[a-z]*)(?=\s*(?:[,}#]|$))/gi, '$1.$2'),
     'a number takes a decimal point, not a comma',
   )
-  put(line.replace(/(:\s+)#(?=\w)/, '$1'), 'what follows ` #` is a comment')
+  put(line.replace(/(:\s+)#(?=\w)/, '$1'), 'everything after ` #` is a comment')
   const next = written(lines, index, 1)[0]?.trim() ?? ''
   if (/^["{[]/.test(next) && /["\]}\w]$/.test(rest)) put(`${line},`, 'a comma is missing')
   const closed = balanced(rest)
@@ -42,9 +42,9 @@ export function editsOf(lines: readonly string[], index: number): Edit[] {
   for (const width of closed === rest ? [] : margins(lines, index)) put(' '.repeat(width) + closed, CLOSING_WORDS)
   put(line.replaceAll(/\[\s*(\w+: [^[\]{}]*?)\s*\]/g, '[{ $1 }]'), 'the settings of an entry go in { }')
   put(line.replaceAll(/(?<=[{,;]\s*\w+: [^\s,;{}]+)(?:\s*;\s*|\s+)(?=\w+: )/g, ', '), 'a comma is missing')
-  put(margin + inBraces(rest), 'a setting within a setting goes in { } or on a line of its own')
-  put(margin + quoted(rest), 'a value that YAML would take for something else is put in quotes')
-  put(margin + straight(rest), 'these are the quotes of a word processor')
+  put(margin + inBraces(rest), 'a nested setting must be in { } or on its own line')
+  put(margin + quoted(rest), 'this value contains special characters and must be quoted')
+  put(margin + straight(rest), 'these are typographic quotes instead of straight ones')
   return edits
 }
 

@@ -31,7 +31,7 @@ export function explainSlips(text: string, { file, judge, knownKeys }: Explainin
 }
 
 const MERGE_WORDS =
-  'two versions of the file meet here that git could not merge; keep one of them, and delete the lines of <<<, === and >>>'
+  'the file has an unresolved Git merge conflict here; keep one version, and delete the <<<, === and >>> lines'
 
 /** Returns the line number of an unresolved Git merge conflict, if there is one. */
 function mergeLeftIn(text: string): number | undefined {
@@ -52,7 +52,7 @@ function slipProblem({ index, line, words }: Edit, text: string, file: string, k
 }
 
 const UNSEEN_WORDS =
-  'this line holds blanks or characters that no keyboard has, as web pages and word processors put them into a text'
+  'this line contains invisible or look-alike characters, probably pasted from a web page or word processor'
 
 /** Reports the first line with invisible or look-alike characters. It is for callers that do not normalize the text. */
 export function unseenProblem(text: string, file: string, knownKeys: ReadonlySet<string>): Problem | undefined {

@@ -19,10 +19,13 @@ const HABITS: readonly Habit[] = [
   { words: 'each entry of a list begins with `- `', without: eachLine(/^(\s*)(?:[*+•·‣◦▪]|\d+[.)])\s+(?=\S)/, '$1- ') },
   { words: 'a space is missing after the dash', without: eachLine(/^(\s*)-(?=[\w"'{])/, '$1- ') },
   { words: DASH_WORDS, without: eachLine(/^( *) {2}(?=name:\s)/, '$1- ') },
-  { words: 'a tab is used to indent, and YAML takes spaces only', without: withoutTabs },
+  { words: 'the line is indented with a tab, but YAML allows only spaces', without: withoutTabs },
   { words: 'a line must not end with a comma or a semicolon', without: eachLine(/(?<=[^\s,;])[,;]\s*$/, '') },
-  { words: 'a value follows a colon and a space', without: eachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: ') },
-  { words: 'the settings of an entry go under its first one, not under the dash', without: withoutShallowKeys },
+  {
+    words: 'a key and its value must be separated by a colon and a space',
+    without: eachLine(/^(\s*(?:- +)*[A-Za-z]\w*)\s*=\s*/, '$1: '),
+  },
+  { words: 'the keys of a list entry must line up with its first key, not with the dash', without: withoutShallowKeys },
 ]
 
 /** Fixes the mistakes that must be corrected in many lines at once. Line numbers are preserved. */

@@ -31,7 +31,7 @@ describe('readDocument', () => {
 
   it('readDocument names the limit that a file exceeds, and the position', () => {
     expect(messages(`a: ${'x'.repeat(MAX_FILE_BYTES)}`)).toEqual([
-      'the file is too large (16.0 MiB): a configuration has at most 16 MiB',
+      'the file is too large (16.0 MiB): the limit is 16 MiB',
     ])
     const deep = 'lists and maps are nested more than 32 deep'
     for (const sign of ['[', '- ', '? ', '{a: ', '[]: ['].map((sign) => sign.repeat(50_000))) {

@@ -62,7 +62,7 @@ export function readDocument(text: string, file: string, scalar?: ReadScalar): R
 /** Returns the error message for a file that exceeds the size limit. It includes the size if that is known. */
 export function tooLarge(bytes?: number): string {
   const size = bytes === undefined ? '' : ` (${(bytes / MEBIBYTE).toFixed(1)} MiB)`
-  return `the file is too large${size}: a configuration has at most ${MAX_FILE_BYTES / MEBIBYTE} MiB`
+  return `the file is too large${size}: the limit is ${MAX_FILE_BYTES / MEBIBYTE} MiB`
 }
 
 type SyntaxProblem = { readonly offset?: number; readonly message: string }

@@ -17,7 +17,7 @@ const SENTENCES: Readonly<Record<string, string>> = {
   MULTIPLE_DOCS: 'a second document begins here (`---`); the configuration is one document',
   MULTIPLE_TAGS: 'a value has more than one tag (!name)',
   NON_STRING_KEY: 'a key must be plain text',
-  TAB_AS_INDENT: 'a tab is used to indent; YAML takes spaces only',
+  TAB_AS_INDENT: 'the line is indented with a tab, but YAML allows only spaces',
   TAG_RESOLVE_FAILED: 'tags (!name) are not used in the configuration',
   UNEXPECTED_TOKEN: 'this is not expected here; perhaps a quote or a bracket is missing before it',
 }
