@@ -65,7 +65,7 @@ test('huge wrong files on SIGHUP are refused while the rounds go on', async (con
   for (const [text, why] of [
     [unknownKeys, '`unknown0` is not a known key'],
     ['['.repeat(MEBIBYTE), 'nested more than 32 deep'],
-    ['#'.repeat(17 * MEBIBYTE), '(17.0 MiB): a configuration has at most 16 MiB'],
+    ['#'.repeat(17 * MEBIBYTE), '(17.0 MiB): the limit is 16 MiB'],
   ] as const) {
     writeFileSync(site.configurationFile, text)
     daemon.signal('SIGHUP')

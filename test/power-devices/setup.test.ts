@@ -94,7 +94,7 @@ test.for(DRIVERS)('%s: the file that init writes reaches the right outlets', asy
 })
 
 test.for([
-  [[], 'which switch feeds which host'],
+  [[], 'which switch powers which host'],
   [['--host', 'a=127.0.0.2@switch.typo'], 'no free outlet switch.typo'],
   [['--driver', 'sheli'], 'one of kasa, '],
   [['--driver', 'fence'], 'configured by hand'],

@@ -51,7 +51,7 @@ describe('loadConfiguration', () => {
 
   it('reads no more of a huge file than it takes to refuse it', () => {
     expect(sentence({ file: '/dev/zero', env: {} })).toBe(
-      '/dev/zero: the configuration cannot be read: the file is too large: a configuration has at most 16 MiB',
+      '/dev/zero: the configuration cannot be read: the file is too large: the limit is 16 MiB',
     )
   })
 
