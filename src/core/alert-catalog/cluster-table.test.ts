@@ -12,6 +12,6 @@ it.each([
   ['PveReplicationFailed', 'home/100-0', { cluster: 'home', job: '100-0' }],
   ['PveApiUnreadable', 'home/https://10.0.0.1:8006', { cluster: 'home', node: 'https://10.0.0.1:8006' }],
   ['PveGuestNotBackedUp', 'home', { cluster: 'home' }],
-] as const)('%s of %s', (name, subject, labels) => {
+] as const)('%s gets the right labels for the subject %s', (name, subject, labels) => {
   expect(clusterLabels(CLUSTER_ALERTS[name].about, subject)).toEqual(labels)
 })

@@ -5,7 +5,7 @@ const SECOND = 1_000
 const MINUTE = 60 * SECOND
 const HOUR = 60 * MINUTE
 
-/** Alerts about a Proxmox cluster, as its own nodes report it. src/core/cluster/conditions/ says when each holds. */
+/** The alerts about a Proxmox cluster. The rules that trigger them are in src/core/cluster/conditions/. */
 export const CLUSTER_ALERTS = {
   PveNodeOffline: {
     severity: 'critical',
@@ -224,7 +224,7 @@ export const CLUSTER_ALERTS = {
 
 export type ClusterAlert = keyof typeof CLUSTER_ALERTS
 
-/** The one-line summary of each. `what` is `pve1 in cluster home`, or `cluster home` for the cluster as a whole. */
+/** The one-line summary of each alert. `what` is `pve1 in cluster home`, or `cluster home` for the whole cluster. */
 const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; cluster: string }) => string> = {
   PveNodeOffline: (_what, { name, cluster }) => `${name || 'A node'} is offline in cluster ${cluster}`,
   PveQuorumLost: (what) => `${what} has lost quorum`,
@@ -254,7 +254,7 @@ const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; clus
   PveApiUnreadable: (what) => `The API of ${what} cannot be read in full`,
 }
 
-/** `subject` is `CLUSTER`, or `CLUSTER/` and a name within it, such as `home/qemu/100`. */
+/** Returns the summary of a cluster alert. `subject` is `CLUSTER` or `CLUSTER/NAME`, such as `home/qemu/100`. */
 export function clusterSummary(alert: ClusterAlert, subject: string): string {
   const [cluster = '', ...rest] = subject.split('/')
   const name = rest.join('/')
@@ -263,7 +263,10 @@ export function clusterSummary(alert: ClusterAlert, subject: string): string {
   return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary
 }
 
-/** Of `home/pve1`, `home/qemu/100`, `home/pve1/local`, of a shared storage `home/nfs`; of `home` the cluster alone. */
+/**
+ * Derives the labels of an alert from its subject: `home` (a cluster), `home/pve1` (a node), `home/qemu/100` (a guest),
+ * `home/pve1/local` (a local storage) or `home/nfs` (a shared storage).
+ */
 export function clusterLabels(about: About, subject: string): Labels {
   const [cluster = '', ...rest] = subject.split('/')
   const within = rest.join('/')

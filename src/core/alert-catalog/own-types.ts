@@ -1,7 +1,10 @@
 import type { At } from '../time.ts'
 import type { AlertSeverity, Labels } from './types.ts'
 
-/** What an alert is about; decides its labels. `target`: a host, or a bare outlet as `outlet:DEVICE/OUTLET`. */
+/**
+ * The kind of object that an alert is about, which determines its labels. A `target` is either a host or an outlet
+ * without a host, written as `outlet:DEVICE/OUTLET`.
+ */
 export type About =
   | 'host'
   | 'target'
@@ -15,62 +18,62 @@ export type About =
   | 'watchdog'
   | AboutInCluster
 
-/** Something of a Proxmox cluster: its subject is `CLUSTER/` and its name there, or `CLUSTER` alone. */
+/** An object in a Proxmox cluster. The subject of its alert is `CLUSTER/NAME`, or just `CLUSTER`. */
 export type AboutInCluster = 'node' | 'guest' | 'guest-or-node' | 'storage' | 'job'
 
-/** One alert of the watchdog, as literal data: from the table of these the reference is generated. */
+/** The definition of a built-in alert. The reference documentation is generated from these definitions. */
 export type OwnAlert = {
   readonly severity: AlertSeverity
   readonly about: About
   /**
-   * `condition`: read off the state. `raised`: begun by something that happened, ended by the state. `observed`: another
-   * part says when it begins and ends. `notice`: something that happened and is over; reported once.
+   * How the alert starts and ends.
+   * - `condition`: it is derived from the state.
+   * - `raised`: an event starts it, and the state ends it.
+   * - `observed`: another component reports when it starts and ends.
+   * - `notice`: it describes a one-time event and is reported once.
    */
   readonly kind: 'condition' | 'raised' | 'observed' | 'notice'
-  /** What it means, for people. */
+  /** A description of the alert for users. */
   readonly means: string
-  /** How long it must hold before it fires. */
+  /** How long the condition must be true before the alert fires. */
   readonly forMs: number
-  /** How long it must be over before it resolves; of a notice: how long it is not reported again. */
+  /** How long the condition must be false before the alert resolves. For a notice, the minimum time between repeats. */
   readonly keepFiringMs: number
-  /**
-   * Each time is reported, however often it comes and goes: the watchdog's own actions. Others are damped where they
-   * flap.
-   */
+  /** Disables flap damping, so that every occurrence is reported. This is set for the watchdog's own actions. */
   readonly everyTime?: boolean
 }
 
-/** One alert of the watchdog across restarts. What is neither pending nor firing nor was lately has no row. */
+/** The stored state of a built-in alert. Only pending, firing and recently resolved alerts have a record. */
 export type AlertRecord = {
-  /** `NAME/SUBJECT`. */
+  /** The key, in the form `NAME/SUBJECT`. */
   readonly key: string
-  /** As in the table; a row of another version may hold a name that is not there. */
+  /** The alert name. A record written by another version may have a name that is not in the catalog. */
   readonly name: string
-  /** The host, device, outlet ... that it is about; empty for the watchdog itself. */
+  /** The host, device, outlet or other object that the alert is about. It is empty for the watchdog itself. */
   readonly subject: string
-  /** `quiet`: it resolved lately, which is kept to notice flapping. */
+  /** `quiet` means that the alert resolved recently. The record is kept to detect flapping. */
   readonly state: 'pending' | 'firing' | 'quiet'
-  /** Since when it is in this state. */
+  /** The time when the alert entered this state. */
   readonly since: At
-  /** Since when what it says no longer holds, while it keeps firing. */
+  /** The time when the condition became false, if the alert has not resolved yet. */
   readonly overSince?: At
-  /** As it was reported: what resolves must bear the labels of what fired, whatever was configured meanwhile. */
+  /** The alert as it was reported. It must resolve with the same labels, even if the configuration has changed. */
   readonly fired?: {
     readonly labels: Labels
     readonly fingerprint: string
     readonly summary: string
     readonly startsMs: number
   }
-  /** It came and went too often: it keeps firing until it has been quiet for long. */
+  /** True if the alert fired and resolved too often. It then keeps firing until it has been stable for a while. */
   readonly flapping?: boolean
-  /** When it resolved lately, newest last. */
+  /** The times when the alert recently resolved, newest last. */
   readonly resolvedAt?: readonly At[]
-  /** Of what is raised or observed: whether it holds, and what was said of it. */
+  /** For raised and observed alerts, the last reported status and its description. */
   readonly raised?: { readonly holds: boolean; readonly sentence: string; readonly labels?: Labels }
 }
 
 /**
- * What the state says of an alert. `unsure`: nothing that would change it, such as a verdict that is not known yet.
- * `ended`: it is over at once, without waiting for quiet: nobody is to be alarmed any more.
+ * The result of evaluating an alert's condition. `unsure` leaves the alert unchanged, for example while the verdict on
+ * a host is not known yet. `ended` resolves it immediately, without the usual delay, because it no longer applies.
  */
 export type Judgement = 'holds' | 'over' | 'ended' | 'unsure'

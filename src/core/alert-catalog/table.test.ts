@@ -5,9 +5,9 @@ import { OWN_ALERTS, type OwnAlertName, runbookOf } from './table.ts'
 const runbook = readFileSync(new URL('../../../docs/runbook.md', import.meta.url), 'utf8')
 const names = Object.keys(OWN_ALERTS) as OwnAlertName[]
 
-describe('the table of our own alerts', () => {
+describe('the alert catalog', () => {
   test.each(names.filter((name) => !name.startsWith('Pve')))(
-    '%s says what it means, and the runbook what to do',
+    '%s has a description and a section in the runbook',
     (name) => {
       expect(name).toMatch(/^(?:Proxmox|Outlet|Power|Kasa|Ups|Update|Guest|Image|Watchdog)(?:[A-Z]+[a-z]+)+$/)
       expect(OWN_ALERTS[name].means).toMatch(/\.$/)
@@ -18,7 +18,7 @@ describe('the table of our own alerts', () => {
     },
   )
 
-  test('what is reported each time is neither damped nor kept firing', () => {
+  test('an alert that is reported on every occurrence is neither damped nor kept firing', () => {
     for (const name of names) {
       const alert = OWN_ALERTS[name]
       if ('everyTime' in alert) expect([name, alert.keepFiringMs]).toEqual([name, 0])

@@ -4,7 +4,7 @@ import type { OwnAlert } from './own-types.ts'
 const SECOND = 1_000
 const MINUTE = 60 * SECOND
 
-/** The watchdog's own alerts about UPSes and power failures. */
+/** The built-in alerts about UPSes and power failures. */
 export const POWER_ALERTS = {
   PowerFailure: {
     severity: 'critical',
@@ -191,7 +191,7 @@ export const POWER_ALERTS = {
   },
 } as const satisfies Record<string, OwnAlert>
 
-/** Every alert that the watchdog raises. Names are stable: routes, silences and `disabledAlerts` hold them. */
+/** All built-in alerts. The names must not change, because routes, silences and `disabledAlerts` refer to them. */
 export const OWN_ALERTS = {
   ProxmoxHostDown: {
     severity: 'critical',
@@ -533,7 +533,7 @@ export const OWN_ALERTS = {
     about: 'channel',
     kind: 'observed',
     means: 'A channel is not accepting messages; what is meant for it is kept, and the next channel is tried.',
-    // It was watched for 15 minutes before it was said.
+    // The channel has already been failing for 15 minutes when this is reported.
     forMs: 0,
     keepFiringMs: 0,
   },
@@ -679,13 +679,13 @@ type OfKind<K extends OwnAlert['kind']> = {
   [N in OwnAlertName]: (typeof OWN_ALERTS)[N]['kind'] extends K ? N : never
 }[OwnAlertName]
 
-/** Alerts that have a begin and an end. */
+/** The alerts that fire and later resolve, as opposed to notices. */
 export type ConditionName = OfKind<'condition' | 'raised' | 'observed'>
-/** Alerts that other parts may raise and end by an `observed` input. */
+/** The alerts that other components can raise and clear with an `observed` input. */
 export type ObservedName = OfKind<'observed'>
 export type NoticeName = OfKind<'notice'>
 
-/** Where docs/runbook.md says what to do about an alert. */
+/** Returns the link to the alert's section in docs/runbook.md. */
 export function runbookOf(name: string): string {
   return `docs/runbook.md#${name.toLowerCase()}`
 }

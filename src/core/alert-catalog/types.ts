@@ -1,39 +1,42 @@
-/** How loud an alert is. `emergency` is louder than critical: it goes to everybody at once, whatever the hour. */
+/** The severities in ascending order. An `emergency` goes to all receivers immediately, even during quiet hours. */
 export const ALERT_SEVERITIES = ['info', 'warning', 'critical', 'emergency'] as const
 export type AlertSeverity = (typeof ALERT_SEVERITIES)[number]
 
 export type Labels = Readonly<Record<string, string>>
 
-/** Where an alert came from. `own`: decided here. The others came in by a hook or by the dead man's switch. */
+/** The origins of an alert. `own` alerts are built in; others arrive through a webhook or the dead man's switch. */
 export const ALERT_SOURCES = ['own', 'alertmanager', 'proxmox', 'generic', 'deadman', 'drill', 'test'] as const
 export type AlertSource = (typeof ALERT_SOURCES)[number]
 
 /**
- * What a source says of one alert, in one common form. Written to the inbox before it is acknowledged. Times are wall
- * clock milliseconds, because they come from and go to other machines.
+ * An update about one alert, in a format common to all sources. It is written to the inbox before it is acknowledged.
+ * Times are wall-clock milliseconds, because they are exchanged with other machines.
  */
 export type AlertUpdate = {
   readonly kind: 'alert'
   readonly source: AlertSource
-  /** `notice`: something that happened and is over; it is reported once and never resolves. */
+  /** A `notice` describes a one-time event. It is reported once and never resolves. */
   readonly status: 'firing' | 'resolved' | 'notice'
-  /** 16 hex digits over the labels, as Prometheus computes them: `fingerprintOf`. */
+  /** A hash of the labels as 16 hex digits, computed as Prometheus does. See `fingerprintOf`. */
   readonly fingerprint: string
-  /** Always with `alertname`; `severity` where the source gave one. */
+  /** The labels always include `alertname`, and include `severity` if the source provided one. */
   readonly labels: Labels
-  /** `summary`, `description`, `runbook_url` are what messages show; others are kept. */
+  /** Messages show `summary`, `description` and `runbook_url`. Other annotations are only stored. */
   readonly annotations: Labels
   readonly severity: AlertSeverity
   readonly startsMs: number
-  /** Only with `resolved`. */
+  /** The end time, which is set only if the status is `resolved`. */
   readonly endsMs?: number
-  /** A page about it, where the source gave one. */
+  /** The URL of a page about the alert, if the source provided one. */
   readonly link?: string
-  /** Whatever else the source sent, kept as it was: unknown fields of a payload. */
+  /** Any unknown fields of the source's payload, stored unchanged. */
   readonly extra?: Readonly<Record<string, unknown>>
 }
 
-/** A line for the timeline of every active incident of ours about that host or device; never a message of its own. */
+/**
+ * A line that is added to the timeline of every active built-in alert about a host or device. It is never sent as a
+ * separate message.
+ */
 export type AlertNote = {
   readonly kind: 'note'
   readonly host?: string
@@ -43,10 +46,10 @@ export type AlertNote = {
   readonly atMs: number
 }
 
-/** What goes through the inbox. */
+/** An item in the inbox. */
 export type Incoming = AlertUpdate | AlertNote
 
-/** One alert from its firing to its end. Its rows stay on disk; only those that are looked at come into memory. */
+/** One occurrence of an alert, from firing to resolution. Incidents are stored on disk and loaded on demand. */
 export type Incident = {
   readonly id: number
   readonly fingerprint: string
@@ -59,14 +62,14 @@ export type Incident = {
   readonly extra?: Readonly<Record<string, unknown>>
   readonly startsMs: number
   readonly endsMs?: number
-  /** When it was last heard of. */
+  /** The time of the last update. */
   readonly updatedMs: number
   readonly acknowledged?: { readonly by: string; readonly atMs: number; readonly comment: string }
-  /** Why it is sent to nobody now: a silence (its id) or another incident that inhibits it (its id). */
+  /** The ID of the silence or of the inhibiting incident that currently suppresses notifications. */
   readonly muted?: { readonly by: 'silence' | 'inhibition'; readonly id: number; readonly sinceMs: number }
-  /** Whether a message about it was ever put on its way: what was never sent need not be sent as resolved. */
+  /** Whether a notification was ever queued for the incident. If none was, no resolved notification is needed. */
   readonly told: boolean
-  /** When it is sent again if it still fires then. */
+  /** The time of the next reminder, which is sent if the incident is still firing. */
   readonly remindAtMs?: number
 }
 
@@ -88,10 +91,10 @@ export type TimelineEntry = {
   readonly sentence: string
 }
 
-/** A silence or a maintenance by label match: what it matches is recorded and sent to nobody, until it expires. */
+/** Suppresses notifications for alerts with matching labels until it expires. The alerts are still recorded. */
 export type Silence = {
   readonly id: number
-  /** All of them must match. */
+  /** An alert is silenced only if all matchers match. */
   readonly matchers: readonly string[]
   readonly startsMs: number
   readonly endsMs: number
@@ -99,23 +102,23 @@ export type Silence = {
   readonly comment: string
 }
 
-/** Something about an incident that somebody must be notified of. */
+/** The kinds of change to an incident that trigger a notification. */
 export const ALERT_EVENT_KINDS = ['firing', 'escalated', 'reminder', 'resolved', 'notice', 'update'] as const
 export type AlertEventKind = (typeof ALERT_EVENT_KINDS)[number]
 
 export type AlertEvent = {
   readonly incident: number
-  /** `update`: only changes a message that is there already; a channel that cannot edit does nothing. */
+  /** An `update` only edits an existing message. Channels that cannot edit messages ignore it. */
   readonly kind: AlertEventKind
   readonly atMs: number
   /**
-   * The same for the same fact whoever sends it: fingerprint, kind and begin. A channel never gets one twice; two relays
-   * that got the same hook agree on it.
+   * The deduplication key, made of the fingerprint, kind and start time. A channel never receives the same key twice,
+   * and two relays that receive the same webhook compute the same key.
    */
   readonly key: string
 }
 
-/** An event that waits for a receiver: for its group, for the morning, or for the other relay. */
+/** An event that is held back from a receiver for grouping, for quiet hours, or to let the other relay go first. */
 export type HeldEvent = AlertEvent & {
   readonly id: number
   readonly receiver: string
@@ -126,29 +129,31 @@ export type HeldEvent = AlertEvent & {
   readonly dueMs: number
 }
 
-/** A group of events on its way along a receiver's chain of channels. */
+/** A group of events that is being delivered along a receiver's escalation chain. */
 export type Notification = {
   readonly id: number
   readonly receiver: string
   readonly group: string
-  /** The step of the chain that has the word now. */
+  /** The current step of the chain. */
   readonly step: number
   readonly severity: AlertSeverity
   readonly digest: boolean
   readonly createdMs: number
-  /** When the next step takes over, unless it was confirmed before; missing where there is none. */
+  /** The time at which the next step takes over unless delivery is confirmed. Undefined if there is no next step. */
   readonly nextStepMs?: number
   readonly state: 'open' | 'confirmed' | 'exhausted'
 }
 
 export const DELIVERY_STATES = ['queued', 'sending', 'delivered', 'merged', 'dropped', 'dead'] as const
 /**
- * `sending` at a start: it may have arrived. `merged`: an earlier message of the channel said it too. `dropped`: the
- * other relay delivered it, or it was an update that nobody needs any more. `dead`: refused permanently, or expired.
+ * The state of a delivery.
+ * - `sending`: if this state is found at startup, the message may or may not have arrived.
+ * - `merged`: an earlier message on the same channel covered it.
+ * - `dropped`: the other relay delivered it, or it was an update that became obsolete.
+ * - `dead`: it was rejected permanently or has expired.
  */
 export type DeliveryState = (typeof DELIVERY_STATES)[number]
 
-/** One message for one channel. */
 export type Delivery = {
   readonly id: number
   readonly notification: number
@@ -156,19 +161,19 @@ export type Delivery = {
   readonly receiver: string
   readonly step: number
   readonly severity: AlertSeverity
-  /** Lower goes first. */
+  /** Deliveries with a lower value are sent first. */
   readonly priority: number
   readonly state: DeliveryState
   readonly createdMs: number
   readonly dueMs: number
   readonly expiresMs: number
   readonly attempts: number
-  /** The channel refused the rich form: plain text from now on. */
+  /** True if the channel rejected the formatted message, so that retries use plain text. */
   readonly plain: boolean
   readonly digest: boolean
-  /** What a notifier has already got through of a message of several parts; opaque to everybody else. */
+  /** Records which parts of a multi-part message were already sent. Only the notifier interprets the value. */
   readonly progress?: string
-  /** The message as it was when its first part left: later tries say the same. */
+  /** The message as it was when its first part was sent, so that retries send the same text. */
   readonly frozen?: string
   readonly lastError?: { readonly code: string; readonly sentence: string }
   readonly deliveredMs?: number

@@ -1,6 +1,6 @@
 import type { Labels } from '../alert-catalog/types.ts'
 
-/** The two halves of FNV's first hash, and the low word of its prime, which is 2^40 + 0x1b3. */
+/** The two halves of the FNV offset basis, and the low word of the FNV prime, which is 2^40 + 0x1b3. */
 const OFFSET_HIGH = 0xcbf2_9ce4
 const OFFSET_LOW = 0x8422_2325
 const PRIME_LOW = 0x1b3
@@ -8,9 +8,8 @@ const WORD = 0x1_0000_0000
 const SEPARATOR = 0xff
 
 /**
- * 16 hex digits over a set of labels: FNV-1a of 64 bits over `name 0xff value 0xff` in the order of the names, as
- * Prometheus computes `LabelSet.Fingerprint`, so that an alert that went through an Alertmanager comes back with the
- * fingerprint that it left with.
+ * Hashes a label set to 16 hex digits, using 64-bit FNV-1a over `name 0xff value 0xff` in name order. This matches
+ * `LabelSet.Fingerprint` in Prometheus, so an alert keeps its fingerprint when it passes through Alertmanager.
  */
 export function fingerprintOf(labels: Labels): string {
   const hash = new Hash()
@@ -23,7 +22,9 @@ export function fingerprintOf(labels: Labels): string {
   return hash.hex()
 }
 
-/** Go sorts by bytes, JavaScript by UTF-16: they differ only beyond the basic plane. */
+/**
+ * Compares strings by UTF-8 bytes, as Go does. JavaScript's UTF-16 order differs outside the Basic Multilingual Plane.
+ */
 function byBytes(a: string, b: string): number {
   for (let at = 0; at < a.length && at < b.length; ) {
     const [one, other] = [codeAt(a, at), codeAt(b, at)]
@@ -33,13 +34,13 @@ function byBytes(a: string, b: string): number {
   return a.length - b.length
 }
 
-/** A lone surrogate counts as U+FFFD, as it does everywhere. */
+/** Returns the code point at an index. A lone surrogate is treated as U+FFFD. */
 function codeAt(text: string, at: number): number {
   const code = text.codePointAt(at) as number
   return code >= 0xd800 && code <= 0xdfff ? 0xfffd : code
 }
 
-/** A 64-bit hash in two words of 32: a product of a word and the prime's low word is exact in a double. */
+/** A 64-bit hash stored in two 32-bit words. The product of a word and the prime's low word is exact in a double. */
 class Hash {
   #high = OFFSET_HIGH
   #low = OFFSET_LOW
@@ -47,13 +48,13 @@ class Hash {
   add(byte: number): void {
     const low = (this.#low ^ byte) >>> 0
     const product = low * PRIME_LOW
-    // Times 2^40: the low word goes up by one word and eight bits, the high word falls out.
+    // Multiplying by 2^40 shifts the low word up by one word and eight bits, and the high word overflows.
     const high = this.#high * PRIME_LOW + Math.floor(product / WORD) + (low << 8)
     this.#low = product >>> 0
     this.#high = high >>> 0
   }
 
-  /** As UTF-8, which the core has no encoder for. */
+  /** Adds the text as UTF-8. It is encoded by hand because the core cannot use TextEncoder. */
   addText(text: string): void {
     for (let at = 0; at < text.length; at += 1) {
       const code = text.charCodeAt(at)

@@ -1,55 +1,58 @@
 import type { AlertEventKind, AlertSeverity, Labels } from '../alert-catalog/types.ts'
 
-/** One alert within a message. Text is plain: an integration escapes it for its channel, so that markup shows as text. */
+/** One alert within a message. All text is plain, and each integration must escape it for its channel. */
 export type MessageAlert = {
   readonly incident: number
   readonly fingerprint: string
-  /** What is to be said of it. */
+  /** The event that the message reports for this alert. */
   readonly event: AlertEventKind
   readonly status: 'firing' | 'resolved' | 'notice'
   readonly severity: AlertSeverity
-  /** One line. */
+  /** A single line of text. */
   readonly summary: string
   readonly description: string
   readonly labels: Labels
   readonly annotations: Labels
   readonly startsMs: number
   readonly endsMs?: number
-  /** Its card on the watchdog's page, where the page's address is configured. */
+  /** The URL of the alert in the web interface, if the base URL is configured. */
   readonly pageUrl?: string
   readonly runbookUrl?: string
   readonly link?: string
   readonly acknowledgedBy?: string
-  /** The newest lines of its story, oldest first. */
+  /** The most recent timeline entries, oldest first. */
   readonly timeline: readonly { readonly atMs: number; readonly sentence: string }[]
-  /** How many alerts it inhibits: guests and services of a dead host. */
+  /** The number of alerts that this one inhibits, such as those for the guests and services of a dead host. */
   readonly folded: number
   /**
-   * Only for a channel that keeps alerts as states. `isMoment`: it is over, and is shown as firing all the same, or nobody
-   * would hear of it. `forMs`: for how long it fires from now if it is not sent again; less than nothing where that has passed.
+   * This is set only for channels that track alert state. `isMoment` means that the alert is over but is presented as
+   * firing, because it would otherwise not be delivered. `forMs` is how long it keeps firing unless it is resent, and
+   * is negative if that time has passed.
    */
   readonly state?: { readonly isMoment: boolean; readonly forMs: number }
 }
 
-/** What a channel is asked to say. The same for every channel; each integration gives it the form its channel knows. */
+/** A message in a channel-independent form. Each integration renders it for its own channel. */
 export type Message = {
-  /** Stable over every try of it: for idempotence, such as a Message-ID. Letters, digits and dashes. */
+  /**
+   * An idempotency key, such as for a Message-ID, that is the same for all attempts. It has letters, digits and dashes.
+   */
   readonly key: string
-  /** Stable over the life of what it is about: messages with the same thread belong together. */
+  /** The thread ID, which stays the same for all messages about the same subject. */
   readonly thread: string
   readonly kind: 'alerts' | 'digest' | 'drill' | 'test'
-  /** `firing` where any of its alerts fires. */
+  /** The status is `firing` if any of the alerts is firing. */
   readonly status: 'firing' | 'resolved' | 'notice'
-  /** The loudest of what fires in it, or of all where nothing does. */
+  /** The highest severity among the firing alerts, or among all alerts if none is firing. */
   readonly severity: AlertSeverity
-  /** A few words, such as `pve3 is down`; without status and severity, which each channel shows in its own way. */
+  /** A short title, such as `pve3 is down`. It omits status and severity, which each channel shows in its own way. */
   readonly title: string
   readonly alerts: readonly MessageAlert[]
-  /** A sentence where it comes late: `delivered 3 h late: the channel did not answer`. */
+  /** Explains the delay if the message is late, for example `Delivered 3 h late: the connection failed.` */
   readonly late?: string
   readonly createdMs: number
-  /** Who says it: the name of this watchdog. */
+  /** The name of this watchdog. */
   readonly sender: string
-  /** IANA name for the times in it; UTC where missing. */
+  /** The IANA time zone for the times in the message. The default is UTC. */
   readonly timeZone?: string
 }

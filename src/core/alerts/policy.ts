@@ -1,70 +1,78 @@
 import type { AlertSeverity } from '../alert-catalog/types.ts'
 
-/** What deciding about alerts needs to know of the configuration. Holds no secret. */
+/** The part of the configuration that alerting decisions depend on. It contains no secrets. */
 export type AlertPolicy = {
-  /** Every channel by name, in the order of the file. */
+  /** All channels, in the order of the configuration file. */
   readonly channels: readonly ChannelPolicy[]
   readonly receivers: readonly ReceiverPolicy[]
-  /** The first that matches has it, and with `goOn` the next that matches as well. Never empty: the last matches all. */
+  /**
+   * The first matching route applies, and with `goOn` the next match applies too. The last route matches everything.
+   */
   readonly routes: readonly RoutePolicy[]
   readonly inhibitions: readonly InhibitionPolicy[]
   readonly groupWaitMs: number
-  /** Labels whose values make a group within a receiver. */
+  /** The labels by which a receiver's alerts are grouped. */
   readonly groupBy: readonly string[]
-  /** 0: never. */
+  /** The interval between reminders, or 0 to disable them. */
   readonly remindEveryMs: number
-  /** Undelivered after this, a message goes to the dead letters. */
+  /** A message that is still undelivered after this time becomes a dead letter. */
   readonly expireAfterMs: number
   readonly quietHours?: QuietHours
-  /** How long the second relay waits for the first; 0 for the first. Missing where there is no other relay. */
+  /** How long this relay waits for the first relay. It is 0 on the first relay, and undefined if there is only one. */
   readonly relayWaitMs?: number
-  /** The watchdog's own alerts that nobody is notified of, by name. */
+  /** The names of the built-in alerts that are disabled. */
   readonly disabled: readonly string[]
-  /** Where the runbook of the owner's copy is. */
+  /** The URL of the user's copy of the runbook. */
   readonly runbookUrl?: string
-  /** The base address of the page, without a slash at its end. */
+  /** The base URL of the web interface, without a trailing slash. */
   readonly pageUrl?: string
 }
 
 export type ChannelPolicy = {
   readonly name: string
   readonly type: string
-  /** Works when the watchdog's uplink does not. */
+  /** True if the channel works without the site's uplink. */
   readonly local: boolean
-  /** The channel hands alerts to Alertmanager, which brings them back: no way to a person by itself. */
+  /**
+   * True if the channel forwards to an Alertmanager that sends the alerts back, and so does not reach a person itself.
+   */
   readonly loops: boolean
   readonly rate: Rate
 }
 
-/** `burst` messages at once, then one every `refillMs`. */
+/** A rate limit that allows `burst` messages at once, and then one every `refillMs`. */
 export type Rate = { readonly burst: number; readonly refillMs: number }
 
 export type ReceiverPolicy = {
   readonly name: string
-  /** The channels of one step get a message together; the next step has it where nothing was confirmed in time. */
+  /** The escalation steps. The channels of a step are notified together, and the next step follows after a timeout. */
   readonly chain: readonly (readonly string[])[]
   readonly escalateAfterMs: number
-  /** Critical alerts go to every step at once. */
+  /** If true, critical alerts go to all steps at once. */
   readonly criticalAllAtOnce: boolean
-  /** What ends a chain: a channel's word that it has it, or a person's. */
+  /** Whether escalation stops when a channel accepts the message or only when a person acknowledges it. */
   readonly until: 'delivered' | 'acknowledged'
 }
 
 export type RoutePolicy = {
-  /** Alertmanager's form: `name=value`, `!=`, `=~`, `!~`; all must match. Empty: everything. */
+  /**
+   * Matchers in Alertmanager syntax (`=`, `!=`, `=~`, `!~`), all of which must match. An empty list matches everything.
+   */
   readonly matchers: readonly string[]
   readonly severities: readonly AlertSeverity[]
   readonly receivers: readonly string[]
   readonly goOn: boolean
 }
 
-/** While an incident fires that matches `source`, those that match `target` and are about the same thing are inhibited. */
+/**
+ * While an incident that matches `source` is firing, it inhibits those that match `target` and have the same subject.
+ */
 export type InhibitionPolicy = {
   readonly source: readonly string[]
   readonly target: readonly string[]
-  /** `host` or `host=node`: the label of the source, and that of the target. One pair that agrees is enough. */
+  /** The labels to compare, as `host` or as `host=node` (source label, target label). One equal pair is enough. */
   readonly equal: readonly string[]
 }
 
-/** Minutes of the local day; `from` may be later than `to` (over midnight). */
+/** Quiet hours in minutes since local midnight. `fromMinute` is greater than `toMinute` if they span midnight. */
 export type QuietHours = { readonly fromMinute: number; readonly toMinute: number; readonly timeZone?: string }

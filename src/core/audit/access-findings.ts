@@ -4,7 +4,7 @@ import { missingFor, surplus } from './access/missing.ts'
 import { finding } from './finding.ts'
 import type { AuditedCluster, Finding } from './types.ts'
 
-/** How one cluster is asked, and with what rights. */
+/** Audits the endpoints of a cluster and the privileges of its token. */
 export function accessFindings(audited: AuditedCluster): readonly Finding[] {
   return [...endpointFindings(audited), ...tokenFindings(audited)]
 }

@@ -10,7 +10,9 @@ import type { AuditInput, Finding } from './types.ts'
 
 const ORDER = ['critical', 'warning', 'info'] as const
 
-/** Everything that would reset a node, cost quorum, or keep a person from hearing of it: the worst first. */
+/**
+ * Finds everything that could reset a node, cost quorum or block notifications. The most severe findings come first.
+ */
 export function audit(input: AuditInput): readonly Finding[] {
   const { clusters, path } = input
   const found = [

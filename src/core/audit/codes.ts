@@ -1,6 +1,6 @@
 type Row = { readonly severity: FindingSeverity; readonly why: string }
 
-/** Every finding of the audit, as literal data: docs/audit.md is held to it by a test. */
+/** All findings that the audit can report. A test checks that docs/audit.md matches this table. */
 export const AUDIT_CODES = {
   'fence-near': {
     severity: 'critical',

@@ -5,7 +5,7 @@ import type { AuditedCluster, Finding } from './types.ts'
 
 const OVERDUE_MS = 900_000
 
-/** HA that is disarmed, by us or by somebody else, and what should have been armed again. */
+/** Reports HA that is disarmed, whether by the watchdog or not, and nodes that are overdue to be armed again. */
 export function disarmFindings({ cluster, model, disarmed }: AuditedCluster): readonly Finding[] {
   const about = { cluster }
   const late = disarmed.filter(

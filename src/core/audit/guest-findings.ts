@@ -5,7 +5,7 @@ import type { AuditedCluster, Finding } from './types.ts'
 
 const MAX_NAMED = 5
 
-/** VMs whose watchdog device does not protect them, or is not known to. */
+/** Reports VMs whose watchdog device does not protect them or cannot be checked. */
 export function guestFindings({ cluster, guestWatchdogs = [] }: AuditedCluster): Finding[] {
   const found = guestWatchdogs
     .filter(({ verdict }) => verdict === 'unfed' || verdict === 'pending')

@@ -9,8 +9,8 @@ const ACTIVE = [
   at(2, 'pve-ha-lrm[144]: watchdog active'),
 ]
 
-describe('what the journal says of the watchdog', () => {
-  it('reports the driver, the options of softdog, who is a client, and that HA closed it', () => {
+describe('the watchdog state in the journal', () => {
+  it('the journal shows the driver, the softdog options, the clients, and that HA closed the watchdog', () => {
     const softdog = at(0, 'kernel: softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0 (nowayout=0)')
     expect(muxJournal('pve3', [softdog, START, ...ACTIVE])).toEqual({
       mux: 'running',
@@ -24,7 +24,7 @@ describe('what the journal says of the watchdog', () => {
     expect(closed).toMatchObject({ mux: 'running', lrm: 'closed' })
   })
 
-  it('reports that it ended, that a fence is near, and nothing where nothing is reported', () => {
+  it('the journal shows an exit of watchdog-mux or an imminent fence, and is otherwise inconclusive', () => {
     expect(
       muxJournal('pve3', [
         START,
@@ -42,7 +42,7 @@ describe('what the journal says of the watchdog', () => {
     })
   })
 
-  it('believes nobody who only calls himself so', () => {
+  it('journal lines from programs that only imitate a name are ignored', () => {
     const lies = [
       at(1, 'sshd[1]: watchdog-mux[134]: clean exit'),
       at(1, 'kernel[7]: softdog: initialized. soft_margin=1 sec (nowayout=1)'),
@@ -50,7 +50,7 @@ describe('what the journal says of the watchdog', () => {
     expect(muxJournal('pve3', lies)).toEqual({ mux: 'unknown', lrm: 'unknown', crm: 'unknown', clients: [] })
   })
 
-  it('reads the recorded journal of a fence', () => {
+  it('the recorded journal of a fence is parsed correctly', () => {
     const lines = readFileSync(
       new URL('../../../test/golden/reboots/lookalike-copy-ends-at-a-warning/prev.txt', import.meta.url),
       'utf8',

@@ -1,20 +1,22 @@
 import { parseLine } from '../reboots/journal-line.ts'
 import { type LiveSigns, liveSigns } from '../reboots/live.ts'
 
-/** What a node's journal says of its watchdog since it booted. `unknown`: the lines that are there do not say. */
+/** The state of a node's watchdog according to its journal since boot. It is `unknown` if the lines do not show it. */
 export type MuxJournal = {
   readonly mux: 'running' | 'ended' | 'unknown'
-  /** `Software Watchdog` is softdog; anything else is hardware. */
+  /** The driver name. `Software Watchdog` is softdog, and any other name is a hardware watchdog. */
   readonly driver?: string
   readonly lrm: 'active' | 'closed' | 'unknown'
   readonly crm: 'active' | 'closed' | 'unknown'
-  /** PIDs that were added as clients, newest last; that one left is only reported by itself. */
+  /**
+   * The PIDs that were added as clients, newest last. Disconnects are logged only by the client, so none is removed.
+   */
   readonly clients: readonly number[]
   readonly softdog?: { readonly marginS?: number; readonly nowayout?: boolean; readonly noboot?: boolean }
   readonly fence?: NonNullable<LiveSigns['fence']>
 }
 
-/** Lines of one boot, in their order; there may be a gap between its start and its end. */
+/** Derives the watchdog state from the journal lines of one boot, in order. Lines may be missing in the middle. */
 export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
   let mux: MuxJournal['mux'] = 'unknown'
   let driver: string | undefined
@@ -40,7 +42,7 @@ export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
       if (message === 'watchdog active') ha[identifier] = 'active'
       if (/^watchdog closed/.test(message)) ha[identifier] = 'closed'
     }
-    // Any program may log under the kernel's name, but then its number stands beside it.
+    // Any program can log as `kernel`, but its lines then carry a PID.
     if (identifier === 'kernel' && line.pid === undefined) softdog = softdogOf(message) ?? softdog
   }
   const { fence } = liveSigns(node, lines)
@@ -55,7 +57,7 @@ export function muxJournal(node: string, lines: readonly string[]): MuxJournal {
   }
 }
 
-/** `softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0 (nowayout=0)` */
+/** Parses `softdog: initialized. soft_noboot=0 soft_margin=60 sec soft_panic=0 (nowayout=0)`. */
 function softdogOf(message: string): MuxJournal['softdog'] {
   const options = /^softdog: initialized\. (.*)$/.exec(message)?.[1]
   if (options === undefined) return undefined

@@ -3,7 +3,7 @@ import { finding } from './finding.ts'
 import { deviceOf, fencesItself, holdsDevice, isClient, softDevice } from './node-picture.ts'
 import type { AuditedCluster, Finding, NodeFacts } from './types.ts'
 
-/** What would reset one node now, and what could by accident. */
+/** Reports what is about to reset a node, and what could reset it by accident. */
 export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFacts): readonly Finding[] {
   const { node, online } = facts
   if (online === false) return []
@@ -37,8 +37,8 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
 type About = { readonly cluster: string; readonly node: string }
 
 /**
- * Where HA has services it will be used again; where it has none it is the time bomb of every fresh install. A client that
- * does not reset the node without quorum is the manager.
+ * Reports a watchdog device that is open although the node does not self-fence. If HA has services, the device will be
+ * used again; otherwise it is a needless risk that every fresh install has. Any client here is the HA manager.
  */
 function heldOpen(facts: NodeFacts, client: boolean | undefined, services: boolean, about: About): Finding {
   const { node } = facts
@@ -126,7 +126,7 @@ function device(facts: NodeFacts, held: boolean, about: About): Finding[] {
   ]
 }
 
-/** The same on most clusters, so it is said once. */
+/** Reports all nodes that use softdog in a single finding, because most clusters use it everywhere. */
 export function softdogFindings({ cluster, nodes }: AuditedCluster): readonly Finding[] {
   const soft = nodes.filter(
     (facts) => facts.online !== false && holdsDevice(facts) === true && softDevice(facts) === true,

@@ -1,6 +1,6 @@
 import type { NodeFacts } from './types.ts'
 
-/** Whether watchdog-mux holds a device open; undefined where nobody reports it. What is seen from inside counts most. */
+/** Reports whether watchdog-mux holds a device open, or undefined if unknown. Facts read over SSH take precedence. */
 export function holdsDevice({ inside, journal }: NodeFacts): boolean | undefined {
   if (inside?.root === true) return inside.holders.length > 0
   const unit = inside?.units['watchdog-mux']
@@ -10,26 +10,26 @@ export function holdsDevice({ inside, journal }: NodeFacts): boolean | undefined
 }
 
 /**
- * Whether the node resets itself when it loses quorum: its LRM feeds the watchdog, and stops. The manager does not: without
- * its lock it gives its watchdog up (pve-ha-manager 5.2.0, src/PVE/HA/CRM.pm, lost_manager_lock).
+ * Reports whether the node resets itself when it loses quorum, which happens if its LRM feeds the watchdog. The manager
+ * instead closes its watchdog when it loses its lock (pve-ha-manager 5.2.0, src/PVE/HA/CRM.pm, lost_manager_lock).
  */
 export function fencesItself(facts: NodeFacts): boolean | undefined {
   const client = isClient(facts)
   return client === true ? !isLrmAtRest(facts) : client
 }
 
-/** Whether HA feeds its watchdog now, be it only by its manager: the node is reset when that process is killed. */
+/** Reports whether the LRM or the HA manager feeds the watchdog. If so, killing that process resets the node. */
 export function isClient(facts: NodeFacts): boolean | undefined {
   const { inside, lrm, master, journal } = facts
-  // Without watchdog-mux the marker is a stale one.
+  // The marker is stale if watchdog-mux is not running.
   if (inside !== undefined) return inside.marker && (inside.units['watchdog-mux']?.pid ?? 0) > 0
   if (lrm?.watchdog === 'active' || lrm?.state === 'active') return true
   if (journal !== undefined && (journal.lrm === 'active' || journal.crm === 'active')) return true
-  // The manager is a client, too, as long as there are services; that of an old version is not reported.
+  // The manager is also a client while there are services, but old versions do not report this.
   return isLrmAtRest(facts) && (!master || journal?.crm === 'closed') ? false : undefined
 }
 
-/** One that has gone idle holds its watchdog for some minutes more. */
+/** Reports whether the LRM has released its watchdog. An idle LRM keeps it open for a few more minutes. */
 function isLrmAtRest({ lrm, journal }: NodeFacts): boolean {
   if (lrm?.watchdog === 'active') return false
   return lrm?.watchdog === 'standby' || lrm?.state === 'idle' || journal?.lrm === 'closed'
@@ -42,7 +42,7 @@ export function softDevice({ inside, journal }: NodeFacts): boolean | undefined 
   return journal?.driver === undefined ? undefined : journal.driver === 'Software Watchdog'
 }
 
-/** `softdog`, `the device 'iTCO_wdt'`, for a sentence. */
+/** Names the device for use in a sentence, such as `softdog` or `the device 'iTCO_wdt'`. */
 export function deviceOf(facts: NodeFacts): string {
   if (softDevice(facts) === true) return 'softdog'
   const name = facts.inside?.devices[0]?.identity ?? facts.journal?.driver

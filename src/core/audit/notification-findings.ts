@@ -4,7 +4,7 @@ import type { Finding, OwnPath } from './types.ts'
 
 const WEEK_MS = 7 * 86_400_000
 
-/** Whether a person would hear of it, and whether anybody would notice a failure of the watchdog. */
+/** Checks that alerts would reach a person, and that a failure of the watchdog itself would be noticed. */
 export function notificationFindings(path: OwnPath): readonly Finding[] {
   return [...channels(path), ...outside(path), ...drills(path), ...machine(path)]
 }

@@ -4,13 +4,16 @@ import type { AuditedCluster, AuditInput, Finding, OwnPath, Relied } from './typ
 
 type Place = { readonly cluster: string; readonly words: string; readonly node: string }
 
-/** Single points of failure between a dead host and a person. */
+/** Finds single points of failure on the path from a dead host to the person who is notified. */
 export function pathFindings({ clusters, path }: AuditInput): readonly Finding[] {
   const places = new Map(clusters.flatMap((each) => [...placesOf(each)]))
   return [...carriesUs(path, places), ...reliedFindings(path, places)]
 }
 
-/** Whose every address is, in short form: guests by what they reported, nodes by what corosync knows. */
+/**
+ * Maps each normalized address to its guest or node. Guests report their addresses, and those of nodes come from
+ * corosync.
+ */
 function placesOf({ cluster, model }: AuditedCluster): ReadonlyMap<string, Place> {
   const guests = (model?.guests ?? []).flatMap(({ addresses, vmid, name, node }) =>
     addresses.map((address): [string, Place] => [
@@ -70,7 +73,7 @@ function reliedFindings(path: OwnPath, places: ReadonlyMap<string, Place>): Find
     if (what === 'power-device') return [finding('power-device-on-cluster', sentence, REMEDIES[what], about)]
     if (what === 'gateway') return [finding('gateway-on-cluster', sentence, REMEDIES[what], about)]
     if (what !== 'name-server') return [finding('channel-on-cluster', sentence, REMEDIES[what], about)]
-    // With another one elsewhere names are still resolved, only later.
+    // With another name server outside the cluster, names still resolve, only more slowly.
     const others = servers > there.filter((each) => each.relied.what === 'name-server').length
     return [
       finding('name-server-on-cluster', sentence, REMEDIES[what], {

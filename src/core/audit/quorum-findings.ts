@@ -6,7 +6,7 @@ import type { AuditedCluster, Finding, NodeFacts, UpsStage } from './types.ts'
 
 const LOST_REMEDY = 'Bring the missing nodes or the QDevice back online, and check the network between them.'
 
-/** Whether the next loss costs quorum, and what the rest would do then. */
+/** Checks whether one more failure would cost quorum, and whether the remaining nodes would then reset. */
 export function quorumFindings(audited: AuditedCluster): readonly Finding[] {
   const { cluster, model, endpoints } = audited
   const about = { cluster }
@@ -61,7 +61,7 @@ function nextLoss(audited: AuditedCluster, about: { readonly cluster: string }):
 }
 
 function fencingNodes({ nodes, model }: AuditedCluster): readonly string[] {
-  // Disarmed is what the manager says; an LRM with something under way holds on for a while.
+  // The manager may report HA as disarmed while a busy LRM still holds its watchdog.
   const isDisarmed = model?.ha?.value.armed === 'disarmed'
   const fences = (facts: NodeFacts) => (isDisarmed ? facts.lrm?.watchdog === 'active' : fencesItself(facts) === true)
   return nodes.filter((facts) => facts.online !== false && fences(facts)).map(({ node }) => node)

@@ -13,22 +13,22 @@ export type Finding = {
   readonly severity: FindingSeverity
   readonly cluster?: string
   readonly node?: string
-  /** What was found. */
+  /** A description of the problem. */
   readonly sentence: string
   readonly why: string
-  /** What to do. */
+  /** The recommended fix. */
   readonly remedy: string
 }
 
-/** What is known of one node's watchdog. What could not be read is missing. */
+/** The facts about one node's watchdog. Fields that could not be read are omitted. */
 export type NodeFacts = {
   readonly node: string
   readonly online?: boolean
   readonly lrm?: Lrm
-  /** It is the HA manager now. */
+  /** True if the node is the current HA manager. */
   readonly master: boolean
   readonly journal?: MuxJournal
-  /** Why it has no journal. */
+  /** The reason why the journal could not be read. */
   readonly journalTrouble?: string
   readonly inside?: InsideFacts
   readonly insideTrouble?: string
@@ -39,12 +39,12 @@ export type AuditedEndpoint = {
   readonly trust: 'fingerprint' | 'ca' | 'system' | 'nothing'
 }
 
-/** What is stopped by the end of a stage of the plan for power failures, and whether HA can be disarmed before. */
+/** The nodes that are off by the end of a stage of the power failure plan, and whether HA can be disarmed first. */
 export type UpsStage = {
   readonly name: string
   readonly stops: readonly string[]
   readonly disarmsHa: boolean
-  /** Why it cannot. */
+  /** The reason why HA cannot be disarmed. */
   readonly why?: string
 }
 
@@ -52,7 +52,7 @@ export type AuditedGuest = Diagnosis & { readonly guest: GuestModel }
 
 export type AuditedCluster = {
   readonly cluster: string
-  /** Missing where nothing of it is known. */
+  /** Undefined if nothing is known about the cluster. */
   readonly model?: ClusterModel
   readonly nodes: readonly NodeFacts[]
   readonly endpoints: readonly AuditedEndpoint[]
@@ -63,29 +63,31 @@ export type AuditedCluster = {
   readonly upsStages?: readonly UpsStage[]
 }
 
-/** Something on our way to a dead host or to a person. Addresses as they were resolved; empty where that failed. */
+/** A dependency of recovery or of alert delivery. `addresses` is empty if its name could not be resolved. */
 export type Relied = {
   readonly what: 'power-device' | 'name-server' | 'gateway' | 'channel' | 'relay' | 'heartbeat'
   readonly name: string
   readonly addresses: readonly string[]
 }
 
-/** What our own alerting depends on. What is only known to the running watchdog is missing without it. */
+/**
+ * The dependencies of the watchdog's own alerting. Fields that only the daemon knows are omitted if it is not running.
+ */
 export type OwnPath = {
   readonly nowMs: number
   readonly ownAddresses: readonly string[]
   readonly relied: readonly Relied[]
   readonly channels: readonly string[]
-  /** Those outside who notice when the watchdog fails. */
+  /** The external services that would notice a failure of the watchdog. */
   readonly heartbeats: readonly string[]
   readonly relay: boolean
   readonly drill?: { readonly lastMs?: number; readonly lastOk?: boolean; readonly lastOkMs?: number }
   readonly fping: boolean
   readonly stateDirectory: string
   readonly stateOnTmpfs: boolean
-  /** Where other machines can read without a login, if they can. */
+  /** The address at which other machines can read the API without logging in, if there is one. */
   readonly openApi?: { readonly where: string; readonly withPage: boolean }
-  /** The container image that we run from, where that is known. */
+  /** The container image that the watchdog runs from, if known. */
   readonly image?: { readonly reference: string; readonly pinned: boolean }
 }
 

@@ -10,13 +10,13 @@ const names = ['pve1', 'pve2', 'pve3', 'pve4', 'pve5']
 const sentences = (specs: Readonly<Record<string, NodeSpec>>, nodes?: readonly string[]) =>
   agree(lab({ specs, ...(nodes === undefined ? {} : { nodes }) }), NOW).differences.map(({ sentence }) => sentence)
 
-describe('the believed view', () => {
-  it('is the freshest that has quorum', () => {
+describe('the trusted view', () => {
+  it('the trusted view is the most recent one with quorum', () => {
     const specs = { pve1: { ageS: 9 }, pve2: { ageS: 3 }, pve3: { ageS: 1, quorate: false } }
     expect(agree(lab({ specs }), NOW).believed).toBe('pve2')
   })
 
-  it('is none where all are old, or none has quorum', () => {
+  it('no view is trusted if all are stale or none has quorum', () => {
     expect(
       agree(lab({ specs: { pve1: { ageS: 61 }, pve2: { ageS: 70 }, pve3: { noReply: true } } }), NOW).believed,
     ).toBeUndefined()
@@ -24,24 +24,24 @@ describe('the believed view', () => {
     expect(agree(lab({ specs: alone }), NOW)).toMatchObject({ believed: undefined, splitBrain: undefined })
   })
 
-  it('says what each view is worth', () => {
+  it('each view is rated as fresh, stale or without quorum', () => {
     const { views } = agree(lab({ specs: { pve2: { sees: ['pve2'] }, pve3: { ageS: 90 } } }), NOW)
     expect(views.pve1).toMatchObject({ standing: 'fresh', quorate: true, ageMs: 5000 })
     expect(views.pve2).toMatchObject({ standing: 'no-quorum', sees: ['pve2'] })
     expect(views.pve3).toMatchObject({ standing: 'stale' })
   })
 
-  it('is believed no longer than the guards do', () => {
+  it('a view is trusted no longer than the guards trust it', () => {
     expect(VIEW_LIMIT_MS).toBeLessThanOrEqual(VIEW_FRESH_MS)
   })
 })
 
-describe('where views differ', () => {
-  it('nothing is said while they agree', () => {
+describe('differences between views', () => {
+  it('no difference is reported while the views agree', () => {
     expect(agree(lab(), NOW)).toMatchObject({ differences: [], doubt: undefined, splitBrain: undefined })
   })
 
-  it('a node that is cut off is named, with who says what', () => {
+  it('an isolated node is reported, with the view of each side', () => {
     const specs = { pve1: { sees: ['pve1', 'pve2'] }, pve2: { sees: ['pve1', 'pve2'] }, pve3: { sees: ['pve3'] } }
     expect(sentences(specs)).toEqual([
       'pve1 and pve2 see pve1 as a member, pve3 does not.',
@@ -49,11 +49,11 @@ describe('where views differ', () => {
       'pve3 sees pve3 as a member, pve1 and pve2 do not.',
       'pve1 and pve2 have quorum, pve3 does not.',
     ])
-    // It decides nothing: the others agree on who is there.
+    // The isolated node casts no doubt, because the others agree on the members.
     expect(agree(lab({ specs }), NOW).doubt).toBeUndefined()
   })
 
-  it('a node without quorum that sees one that is gone puts that in doubt', () => {
+  it('a node without quorum that still sees an offline node casts doubt on the trusted view', () => {
     const most = { sees: ['pve1', 'pve2', 'pve3'] }
     const specs = { pve1: most, pve2: most, pve3: most, pve4: { noReply: true }, pve5: { sees: ['pve4', 'pve5'] } }
     expect(agree(lab({ nodes: names, specs }), NOW).doubt).toBe(
@@ -61,26 +61,26 @@ describe('where views differ', () => {
     )
   })
 
-  it('a partition in one direction is named', () => {
+  it('a one-way partition is reported', () => {
     const specs = { pve2: { sees: ['pve1', 'pve2'] } }
     expect(sentences(specs)).toEqual(['pve1 and pve3 see pve3 as a member, pve2 does not.'])
     expect(agree(lab({ specs }), NOW).doubt).toBe('pve1 and pve3 see pve3 as a member, pve2 does not.')
   })
 
-  it('two parts with quorum that exclude each other are a split brain', () => {
+  it('two quorate partitions that exclude each other are reported as a split brain', () => {
     const specs = { pve1: { sees: ['pve1'], quorate: true }, pve2: { sees: ['pve2'], quorate: true } }
     const { splitBrain, doubt } = agree(lab({ nodes: ['pve1', 'pve2'], specs }), NOW)
     expect(splitBrain).toBe('Split brain: nodes report quorum but do not see each other (pve1 and pve2).')
     expect(doubt).toBe(splitBrain)
   })
 
-  it('versions of the configuration are compared', () => {
+  it('different versions of corosync.conf are reported', () => {
     expect(sentences({ pve2: { configVersion: 4 } })).toEqual([
       'corosync.conf differs: version 4 on pve2 and version 3 on pve1 and pve3.',
     ])
   })
 
-  it('a node that was asked before another one died contradicts nobody, and one that goes on seeing it does', () => {
+  it('a view read before a node died is no contradiction, but one that keeps listing the node is', () => {
     const now = (askedS: number, sees: string[], sinceS?: number) => {
       const { status } = lab({ specs: { pve1: { sees, ageS: askedS } } }).views.pve1 as NodeView
       const since = sinceS === undefined ? {} : { since: { 'member pve3': ago(sinceS) } }
@@ -97,7 +97,7 @@ describe('where views differ', () => {
     ])
   })
 
-  it('an old view is not compared', () => {
+  it('a stale view is not compared', () => {
     expect(sentences({ pve3: { sees: ['pve3'], ageS: 120 } })).toEqual([])
   })
 })
@@ -114,7 +114,7 @@ describe('for any views', () => {
     .tuple(spec, spec, spec, spec, spec)
     .map((all) => Object.fromEntries(names.map((name, i) => [name, all[i] as NodeSpec])))
 
-  it('their order changes nothing', () => {
+  it('the order of the views does not change the result', () => {
     fc.assert(
       fc.property(specs, (each) => {
         const views = lab({ nodes: names, specs: each })
@@ -124,7 +124,7 @@ describe('for any views', () => {
     )
   })
 
-  it('a node without quorum, or one that is old, is never believed', () => {
+  it('a view that is stale or has no quorum is never trusted', () => {
     fc.assert(
       fc.property(specs, (each) => {
         const { believed } = agree(lab({ nodes: names, specs: each }), NOW)
@@ -135,7 +135,7 @@ describe('for any views', () => {
     )
   })
 
-  it('a node without quorum changes nothing of who is believed', () => {
+  it('a node without quorum does not affect which view is trusted', () => {
     fc.assert(
       fc.property(specs, (each) => {
         const voters = Object.fromEntries(

@@ -5,8 +5,11 @@ import { memberPoint, saidAtOnce } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
 /**
- * What a node's own view is worth. `fresh`: read lately, and the node has quorum. `no-quorum`: read lately, but what it
- * says of others may be long past. `stale`: not read lately. `silent`: never read.
+ * How far a node's view of the cluster can be trusted.
+ * - `fresh`: it was read recently, and the node has quorum.
+ * - `no-quorum`: it was read recently, but its data about other nodes may be outdated.
+ * - `stale`: it was not read recently.
+ * - `silent`: it was never read.
  */
 export type Standing = 'fresh' | 'no-quorum' | 'stale' | 'silent'
 
@@ -15,28 +18,28 @@ export type JudgedView = {
   readonly standing: Standing
   readonly at?: At
   readonly ageMs?: number
-  /** As it said itself when it was read. */
+  /** Whether the node reported quorum when it was read. */
   readonly quorate?: boolean
-  /** The nodes that it saw as members. */
+  /** The nodes that this node reported as members. */
   readonly sees: readonly string[]
 }
 
-/** The nodes' views side by side. */
+/** The result of comparing the views of all nodes. */
 export type Agreement = {
   readonly views: Readonly<Record<string, JudgedView>>
-  /** The node whose view is believed: fresh and quorate, and of several the freshest. */
+  /** The node whose view is trusted, which is the most recently read node with quorum. */
   readonly believed?: string
   readonly differences: readonly Difference[]
-  /** Two quorate views exclude each other: nobody may be cut off now. */
+  /** Describes a split brain, in which two quorate views exclude each other. No power may be cut while it lasts. */
   readonly splitBrain?: string
   /**
-   * Why the believed view is in doubt: another one with quorum differs on who is a member, or one without quorum sees a
-   * node that is gone by those that have it. A view without quorum decides nothing, but it can hold.
+   * The reason to doubt the trusted view: another quorate view lists different members, or a view without quorum sees a
+   * node that the quorate ones do not. A view without quorum can block an action but never permit one.
    */
   readonly doubt?: string
 }
 
-/** Symmetric: the order of the views changes nothing. */
+/** Compares the views of all nodes. The result does not depend on their order. */
 export function agree(views: ClusterViews, now: At, pollMs = USUAL_POLL_MS): Agreement {
   const judged = Object.values(views.views).map((view) => judgeView(view, now, pollMs))
   judged.sort((a, b) => (a.node < b.node ? -1 : 1))
@@ -73,7 +76,7 @@ function freshest(judged: readonly JudgedView[]): string | undefined {
   return best?.node
 }
 
-/** What is compared: only what was read lately. */
+/** Prepares a view for comparison. Views that were not read recently are skipped. */
 function sightOf(view: NodeView | undefined, standing: Standing): Sight[] {
   const status = view?.status?.value
   if (view?.status === undefined || status === undefined || (standing !== 'fresh' && standing !== 'no-quorum'))

@@ -5,7 +5,7 @@ import type { Backups, TaskLog } from './types.ts'
 
 type Outcomes = Readonly<Record<number, string | true>>
 
-/** A job that ended so long ago. `outcomes`: what came of each guest, `true` or the error. */
+/** Builds a job that ended the given time ago. `outcomes` holds `true` or an error for each guest. */
 function run(
   agoS: number,
   outcomes: Outcomes,
@@ -30,7 +30,7 @@ const alertsOf = (tasks: LabSpec['tasks'], more: LabSpec = {}) =>
 const backups = (...jobs: Backups['jobs']): LabSpec => ({ view: { backups: read({ jobs, notBackedUp: [] }) } })
 
 describe('a guest whose backup failed', () => {
-  it('is reported, whatever else succeeded on its node, and says why', () => {
+  it('a failed guest backup is reported with its reason, even if others on the node succeeded', () => {
     const [finding, ...rest] = alertsOf([run(40, { 100: 'no space left', 101: true }), run(10, { 102: true })])
     expect(rest).toEqual([])
     expect(finding).toMatchObject({
@@ -39,7 +39,7 @@ describe('a guest whose backup failed', () => {
     })
   })
 
-  it('is healthy again after a good one, be it in a job, alone or on another node', () => {
+  it('a backup failure is cleared by any later good backup of the guest, on any node', () => {
     const failed = run(40, { 100: 'x', 101: 'x' })
     for (const good of [
       run(10, { 100: true }),
@@ -52,24 +52,24 @@ describe('a guest whose backup failed', () => {
     }
   })
 
-  it('is not healthy again by the good backup of another', () => {
+  it('a backup failure is not cleared by a good backup of another guest', () => {
     const tasks = [run(40, { 100: 'x' }), run(10, { 101: true })]
     expect(over(findingsIn({ guests: GUESTS, tasks }, FAILED))).not.toContain('PveBackupFailed home/qemu/100')
   })
 
-  it('is no matter any more once it is deleted', () => {
+  it('a backup failure is cleared when the guest is deleted', () => {
     const tasks = [run(40, { 999: 'unable to find VM' })]
     expect(held(alertsOf(tasks))).toEqual([])
     expect(over(findingsIn({ tasks }, FAILED))).toContain('PveBackupFailed home/qemu/100')
   })
 
-  it('waits for a later log that is still to be read, and is not over before', () => {
+  it('a backup failure neither fires nor resolves until the log of a later run is read', () => {
     const unread = { ...run(10, {}), log: 'unread' as const }
     expect(alertsOf([run(40, { 100: 'x' }), unread])).toEqual([])
     expect(over(findingsIn({ guests: GUESTS, tasks: [run(40, { 100: true }), unread] }, FAILED))).toEqual([])
   })
 
-  it('is not reported where somebody disabled its jobs since; one that was made by hand for a day', () => {
+  it("a backup failure is ignored if the guest's jobs are disabled, and a manual one is reported for a day", () => {
     const tasks = [run(40, { 100: 'x' })]
     const off = { id: 'a', enabled: false, vmids: [100] }
     const others = backups(off, { id: 'b', enabled: true, vmids: [101, 102] })
@@ -87,10 +87,10 @@ describe('a guest whose backup failed', () => {
   })
 })
 
-describe('a job that did not come to its guests', () => {
+describe('a job that did not reach its guests', () => {
   const offline = { status: "could not activate storage 'nas'" }
 
-  it('is reported for its node, and a good job of others does not hide it', () => {
+  it('a job that failed as a whole is reported for its node, even if another job succeeds', () => {
     const [finding, ...rest] = alertsOf([run(40, {}, offline), run(39, { 102: true })])
     expect(rest).toEqual([])
     expect(finding).toMatchObject({
@@ -99,7 +99,7 @@ describe('a job that did not come to its guests', () => {
     })
   })
 
-  it('is made up for once those of the day before were backed up again', () => {
+  it('a failed job is cleared once the guests of the previous day have been backed up again', () => {
     const before = run(86_000, { 100: true, 101: true })
     expect(held(alertsOf([before, run(40, {}, offline), run(30, { 100: true })]))).toEqual([
       'PveBackupFailed home/pve1',
@@ -109,7 +109,7 @@ describe('a job that did not come to its guests', () => {
     expect(over(findingsIn({ guests: GUESTS, tasks }, FAILED))).toContain('PveBackupFailed home/pve1')
   })
 
-  it('that a signal ended is reported for the guest that was at it, and of the node for the others', () => {
+  it('an interrupted job is reported for the current guest, and for the node on behalf of the rest', () => {
     const signal = { status: 'interrupted by signal' }
     const broken = run(40, { 100: true, 101: 'interrupted by signal' }, { ...signal, unreached: ['102'] })
     expect(held(alertsOf([broken]))).toEqual(['PveBackupFailed home/qemu/101', 'PveBackupFailed home/pve1'])

@@ -2,12 +2,12 @@ import type { BrokenBackup, GuestBackup, GuestModel } from './model-types.ts'
 import { endedOk } from './tasks.ts'
 import type { Backups, GuestRow, Task, TaskLog } from './types.ts'
 
-/** Of each guest, by number, the last backup and the end of the last good one. */
+/** The last backup of each guest and the end time of its last successful backup, by VMID. */
 export type BackupsByGuest = ReadonlyMap<number, { readonly last: GuestBackup; readonly goodS?: number }>
 
 /**
- * What the runs report about each guest. The backups of a node wait for each other (vzdump has one lock a node), so that the one
- * that ended last counts. A run whose log is still to be read says nothing yet.
+ * Collects each guest's backup results from the tasks. vzdump holds one lock per node, so backups run in sequence and
+ * the one that ended last counts. Runs whose log has not been read yet are ignored.
  */
 export function backupsByGuest(tasks: readonly Task[]): BackupsByGuest {
   const found = new Map<number, { readonly last: GuestBackup; readonly goodS?: number }>()
@@ -23,7 +23,7 @@ export function backupsByGuest(tasks: readonly Task[]): BackupsByGuest {
 
 type Run = Task & { readonly endS: number; readonly log?: TaskLog }
 
-/** Newest first. */
+/** Returns the finished backup runs, newest first. */
 function runsOf(tasks: readonly Task[]): readonly Run[] {
   const isRun = (task: Task): task is Run => task.type === 'vzdump' && task.endS !== undefined && task.log !== 'unread'
   return tasks.filter(isRun).sort((a, b) => b.endS - a.endS || b.startS - a.startS)
@@ -39,9 +39,9 @@ function backupsOf(run: Run): readonly (readonly [number, GuestBackup])[] {
 const DAY_S = 25 * 3600
 
 /**
- * Jobs that failed as a whole, such as for a storage that is not there: no guest bears it, so that the node does, until each
- * guest that the job should have come to was backed up since. Which ones these are its log says only where they were
- * named; else it is those that were backed up there on the day before, or all that some job covers.
+ * Finds backup jobs that failed as a whole, for example because a storage was missing. Such a failure is attributed to
+ * the node until every guest that the job missed has been backed up. The log names those guests only if the job listed
+ * them. Otherwise they are the guests backed up on that node the day before, or all guests that some job covers.
  */
 export function brokenBackups(
   tasks: readonly Task[],
@@ -71,17 +71,17 @@ export function brokenBackups(
   return [...broken.values()]
 }
 
-/** Whether more went wrong than the guests bear that the log names; the only guest of a job bears whatever its log says. */
+/** Reports whether a run failed for a reason beyond its individual guests. A single-guest job blames its guest. */
 function isBroken(run: Run): boolean {
   if (endedOk(run)) return false
   const outcomes = Object.values(run.log?.guests ?? {})
   if (outcomes.length === 0) return run.id === ''
   if (outcomes.every(({ ok }) => ok)) return true
-  // `job errors` is said at the end of a job that came to all its guests.
+  // The status `job errors` means that the job attempted all its guests.
   return run.id === '' && run.status !== 'job errors' && run.log?.unreached?.length !== 0
 }
 
-/** A run that has ended later, and whose log is still to be read: it may report something else. */
+/** Reports whether a later run has finished whose log has not been read yet, and which may change the result. */
 export function isBackupUnread(tasks: readonly Task[], sinceS = 0, node?: string): boolean {
   return tasks.some(
     (task) =>
@@ -93,8 +93,8 @@ export function isBackupUnread(tasks: readonly Task[], sinceS = 0, node?: string
 }
 
 /**
- * Of a guest that is in some job, whether one that is enabled covers it: Proxmox counts those that are disabled, too
- * (pve-manager 9.2.11, PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
+ * Reports whether a guest that is in some backup job is in an enabled one. Proxmox also counts disabled jobs as
+ * coverage (pve-manager 9.2.11, PVE/API2/Cluster/BackupInfo.pm, get_included_vmids).
  */
 export function backupJobOf(guest: GuestRow, { jobs }: Backups): 'enabled' | 'disabled' {
   if (jobs.every(({ enabled }) => enabled)) return 'enabled'
@@ -104,8 +104,8 @@ export function backupJobOf(guest: GuestRow, { jobs }: Backups): 'enabled' | 'di
 const NO_ALERT = 'no-alert'
 
 /**
- * Whether somebody would miss the backup of a guest that is in no job: not of a template, from which only others are made,
- * nor where a job that takes all leaves it out by name, or a tag says that nobody is to be notified.
+ * Reports whether a guest should be in a backup job. Templates, guests that a job excludes by name, and guests tagged
+ * `no-alert` are exempt.
  */
 export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: Backups): boolean {
   const isLeftOut = backups?.jobs.some(({ enabled, exclude }) => enabled && exclude?.includes(vmid) === true) === true
@@ -113,8 +113,8 @@ export function isBackupExpected({ template, tags, vmid }: GuestRow, backups?: B
 }
 
 /**
- * As Proxmox chooses them (pve-manager, PVE/VZDump.pm, get_included_guests). The pool of a guest is reported only to those who
- * may see the pool (PVE/API2/Cluster.pm): one that is reported without may be in any.
+ * Reports whether a job includes a guest, as get_included_guests in pve-manager's PVE/VZDump.pm does. A guest's pool is
+ * visible only with access to that pool (PVE/API2/Cluster.pm), so a guest without one may be in any pool.
  */
 function covers({ vmids, exclude = [], pool, node }: Backups['jobs'][number], guest: GuestRow): boolean {
   if (node !== undefined && node !== guest.node) return false

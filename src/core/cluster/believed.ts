@@ -3,18 +3,18 @@ import type { Agreement } from './agreement.ts'
 import { isFresh, USUAL_POLL_MS } from './freshness.ts'
 import type { ClusterViews, NodeView, Read, Section } from './types.ts'
 
-/** A reading that may be believed about the whole cluster, and the node that reported it. */
+/** A reading that is trusted for the whole cluster, and the node that reported it. */
 export type Believed<T> = {
   readonly node: string
   readonly at: At
   readonly ageMs: number
-  /** About now; if not, it is only what was last known. */
+  /** True if the reading is current. Otherwise it is only the last known value. */
   readonly fresh: boolean
   readonly value: T
   readonly since?: Read<T>['since']
 }
 
-/** What all nodes are asked for, by the name that it has in a view: `node` is there as `own`. */
+/** The fields of a view that hold readings. The section `node` is stored as `own`. */
 export type Field = Exclude<Section, 'node'> | 'own'
 export type Value<F extends Field> = NonNullable<NodeView[F]>['value']
 
@@ -26,8 +26,8 @@ export type Asked = {
 }
 
 /**
- * The newest reading of what is the same on every node. A node without quorum is not heard: what it says of others may
- * be long past. One that stopped responding is, for as long as its reading is about now.
+ * Returns the newest reading of a cluster-wide field. Nodes without quorum are ignored, because their data about others
+ * may be outdated. A node that stopped responding still counts while its reading is fresh.
  */
 export function believe<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
   let best: Believed<Value<F>> | undefined
@@ -39,7 +39,7 @@ export function believe<F extends Field>(asked: Asked, field: F): Believed<Value
   return best
 }
 
-/** What only the node itself can say. */
+/** Returns the reading of a field from one node's own view. */
 export function believeOf<F extends Field>(asked: Asked, view: NodeView, field: F): Believed<Value<F>> | undefined {
   const read = view[field] as Read<Value<F>> | undefined
   if (read === undefined) return undefined

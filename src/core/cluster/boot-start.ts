@@ -3,28 +3,30 @@ import type { GuestModel } from './model-types.ts'
 import { endedOk, isAbout, isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
 
-/** `missed`: the boot was to start it and did not. `unread`: the log that shows it is still to be read. */
+/**
+ * `missed` means that the guest should have started at boot but did not. `unread` means that the log is not read yet.
+ */
 export type BootVerdict =
   | { readonly is: 'missed' }
   | { readonly is: 'unread' }
   | { readonly is: 'unwanted'; readonly why: string }
   | { readonly is: 'unsure'; readonly why: string }
 
-/** By so much the clocks of nodes, and ours, may differ. */
+/** The tolerated difference between the clocks of the nodes and the watchdog. */
 const DRIFT_S = 60
-/** A node reports its tasks that run and the newest that ended, 25 in all (pve-common, PVE/RESTEnvironment.pm). */
+/** A node lists its running tasks and the newest finished ones, 25 in total (pve-common, PVE/RESTEnvironment.pm). */
 const LISTED = 25
-/** Somebody looks at it, or it is backed up, which leaves a stopped guest as it was. */
+/** Consoles and backups do not change the state of a stopped guest. */
 const HARMLESS = new Set(['vzdump', 'vncproxy', 'spiceproxy'])
 const OF_ALL = new Set(['stopall', 'suspendall', 'migrateall', 'bulk-shutdown', 'bulk-suspend', 'bulk-migrate'])
 
 type Asked = Pick<GuestModel, 'id' | 'vmid' | 'node' | 'createdS'>
 
 /**
- * Whether the boot of its node was to start a guest and did not. At boot each node runs `startall` as plain root (pve-manager,
- * services/pve-guests.service and PVE/API2/Nodes.pm, 7.4 to 9.2): its log names every guest that was there then, was to
- * start, and did not run. Whoever made, moved, stopped or tried to start one since wants something else. `isWhole`: no task
- * of its own node is missing.
+ * Decides whether a guest should have started when its node booted but did not. At boot each node runs `startall` as
+ * root@pam (pve-manager 7.4 to 9.2, services/pve-guests.service and PVE/API2/Nodes.pm), and its log names every guest
+ * that was due to start. If a user has since created, moved, stopped or tried to start the guest, it is left alone.
+ * `isWhole` means that `tasks` contains all tasks of the guest's node.
  */
 export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Task[], isWhole = false): BootVerdict {
   const own = startOf(guest.node, boot, tasks)
@@ -46,7 +48,7 @@ export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Tas
   }
   if (own !== undefined && endedOk(own))
     return unwanted('it was not on the node, or not set to start at boot, when the node booted')
-  // The boot came to no more guests, such as for lost quorum, or started none: then it counts what was seen ever since.
+  // `startall` did not run or ended early, for example without quorum, so rely on what was observed since the boot.
   if (!boot.steady.includes(guest.id))
     return unwanted('it was moved to its node, or set to start at boot, after the boot')
   const nodes = [...new Set(tasks.map(({ node }) => node))].filter((node) => !isWhole || node !== guest.node)
@@ -54,26 +56,31 @@ export function judgeBootStart(guest: Asked, boot: NodeBoot, tasks: readonly Tas
   return cut === undefined ? { is: 'missed' } : unsure(cutShort(cut))
 }
 
-/** What leaves a new guest stopped: one that is to run at once has a task of its own for its start. */
+/** The tasks that create a stopped guest. If the guest is started right away, that is a separate task. */
 const MAKING = new Set(['qmcreate', 'qmrestore', 'vzcreate', 'vzrestore'])
-/** The task of a clone is about the guest that is copied (qemu-server, PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm). */
+/** The ID of a clone task is the source guest (qemu-server, PVE/API2/Qemu.pm; pve-container, PVE/API2/LXC.pm). */
 const LEAVES_AS_IS = new Set([...HARMLESS, ...MAKING, 'qmclone', 'vzclone'])
 
-/** When it was made or restored, in seconds; a restored one keeps the time at which its original was made. */
+/**
+ * Returns when a guest was created or restored, in seconds. A restored guest reports the creation time of the original.
+ */
 function madeAtS({ vmid, createdS = 0 }: Asked, tasks: readonly Task[]): number {
   const making = tasks.filter((task) => MAKING.has(task.type) && isAbout(task, vmid))
   return Math.max(createdS, ...making.map(({ startS }) => startS))
 }
 
-/** Somebody has started, stopped or moved it since then. What its number was about before is another guest's. */
+/**
+ * Reports whether a guest was started, stopped or moved since `sinceS`. Tasks of an earlier guest with the same VMID
+ * are ignored.
+ */
 export function wasInHand(guest: Asked, sinceS: number, tasks: readonly Task[]): boolean {
   const fromS = Math.max(sinceS, madeAtS(guest, tasks))
   return tasks.some((task) => task.startS >= fromS && !LEAVES_AS_IS.has(task.type) && isAbout(task, guest.vmid))
 }
 
 /**
- * Whether a guest that nobody was seen to start was made or restored after its node had booted, or was not to start then.
- * Only where no start can have left the list of tasks.
+ * Reports whether a guest with no known start was created or restored after its node booted, or was not due to start at
+ * that boot. Returns false if a start may have dropped off the task list.
  */
 export function isMadeSince(guest: Asked, boot: NodeBoot, tasks: readonly Task[]): boolean {
   const own = startOf(guest.node, boot, tasks)
@@ -84,7 +91,7 @@ export function isMadeSince(guest: Asked, boot: NodeBoot, tasks: readonly Task[]
   return own.log.guests[guest.vmid] === undefined && isListedSince(guest.node, bootS, tasks)
 }
 
-/** Why the list of tasks does not show everything that happened on the guest's node since it booted. */
+/** Explains why the task list does not cover the whole time since the node booted. Returns undefined if it does. */
 export function whyNotWhole({ node }: Asked, boot: NodeBoot, tasks: readonly Task[]): string | undefined {
   const own = startOf(node, boot, tasks)
   const isWhole = own === undefined ? isListedSince(node, boot.bootedS, tasks) : own.past !== true
@@ -93,7 +100,7 @@ export function whyNotWhole({ node }: Asked, boot: NodeBoot, tasks: readonly Tas
 
 const cutShort = (node: string) => `the task list of ${node} does not reach back to the boot`
 
-/** The node's own start of its guests: a later one is somebody's. */
+/** Returns the `startall` task of the boot. Any later one was started by a user. */
 function startOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): Task | undefined {
   return tasks
     .filter((task) => task.node === node && task.type === 'startall' && isByRoot(task))
@@ -101,13 +108,13 @@ function startOf(node: string, { bootedS }: NodeBoot, tasks: readonly Task[]): T
     .sort((a, b) => a.startS - b.startS)[0]
 }
 
-/** Tasks that have ended leave the list in the order of their start. */
+/** Reports whether the task list reaches back to `sinceS`. Finished tasks drop off it in the order of their start. */
 function isListedSince(node: string, sinceS: number, tasks: readonly Task[]): boolean {
   const listed = tasks.filter((task) => task.node === node && task.past !== true)
   return listed.length < LISTED || listed.some((task) => !isRunning(task) && task.startS < sinceS)
 }
 
-/** Where the node's own start is not known, every start by plain root may be part of it. */
+/** Reports whether a task is a guest start by the boot. If `startall` is unknown, any start by root@pam may be one. */
 function isOfBoot(task: Task, node: string, own: Task | undefined): boolean {
   if (!/^(?:qm|vz)start$/.test(task.type) || task.node !== node || !isByRoot(task)) return false
   return own === undefined || (task.startS >= own.startS && task.startS <= (own.endS ?? Number.POSITIVE_INFINITY))
@@ -120,24 +127,26 @@ function isByRoot({ upid }: Task): boolean {
 const unwanted = (why: string): BootVerdict => ({ is: 'unwanted', why })
 const unsure = (why: string): BootVerdict => ({ is: 'unsure', why })
 
-/** One boot of a node, as it was watched. */
+/** The observed state of one boot of a node. */
 export type NodeBoot = {
-  /** Counts the boots that were seen of this node. */
+  /** The sequence number of this boot among the observed boots of the node. */
   readonly number: number
   readonly bootId?: string
-  /** What it last said, and when that was read. */
+  /** The uptime that the node last reported, and the time of that reading. */
   readonly uptimeS: number
   readonly at: At
-  /** It was watched from early on: what has not run since has not been started. */
+  /** True if the boot was observed early enough to be sure that a guest not seen running was never started. */
   readonly caught: boolean
-  /** Its start of all guests is over. */
+  /** True if the node has finished starting its guests. */
   readonly settled: boolean
-  /** Guests that have run on it since, or that somebody has stopped or moved since: they are no matter of this boot. */
+  /** The guests that have run, been stopped or been moved since the boot, and so need no further start. */
   readonly done: readonly string[]
-  /** When it booted, in seconds of its own clock. */
+  /** The boot time in seconds, on the node's own clock. */
   readonly bootedS: number
-  /** Guests that have been on it since it was first seen, never known not to start with it. */
+  /** The guests that have been on the node since the boot was first observed, and were never seen with `onboot` off. */
   readonly steady: readonly string[]
-  /** Guests that have run on it since, that somebody has started or stopped, or that came from where they were to run. */
+  /**
+   * The guests that have run or been started or stopped since the boot, or were expected to run on their previous node.
+   */
   readonly inUse: readonly string[]
 }

@@ -5,14 +5,14 @@ import type { ClusterModel, GuestModel, NodeModel } from './model-types.ts'
 import { isRunning } from './tasks.ts'
 export type BootMemory = Readonly<Record<string, NodeBoot>>
 
-/** A node that has been up for longer when it is first seen has had its guests started, and stopped, unseen. */
+/** If a node has been up longer than this when first seen, its guests may have been started and stopped unobserved. */
 const CAUGHT_WITHIN_S = 1_800
-/** A node without a task that starts its guests has none to start, or started them before its tasks could be read. */
+/** If no `startall` task appears within this time, the node has no guests to start or the task was missed. */
 const SETTLED_AFTER_S = 300
-/** By so much uptime and time may drift apart: uptime is in whole seconds, and calls take a while. */
+/** The tolerated drift between uptime and elapsed time. Uptime is in whole seconds, and requests take time. */
 const DRIFT_S = 60
 
-/** Takes in what the cluster shows now: to be called at each judgement, with what it answered before. */
+/** Updates the boot records from the cluster model. Call it on every evaluation with its previous result. */
 export function watchBoots(before: BootMemory, model: ClusterModel): BootMemory {
   const after: Record<string, NodeBoot> = {}
   for (const node of model.nodes) {
@@ -25,14 +25,14 @@ export function watchBoots(before: BootMemory, model: ClusterModel): BootMemory 
 function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): NodeBoot | undefined {
   const { own, online } = node
   const known = before[node.name]
-  // Before its guests are known each of them would seem to have come later.
+  // Wait until the guests are known, or they would all appear to have arrived after the boot.
   if (known === undefined && model.sections.resources?.fresh !== true) return undefined
-  // Only its own word counts: the rows of others say nothing of when they were read.
+  // Use only the node's own status, because the age of the rows that other nodes report is unknown.
   if (own?.fresh !== true || online !== true) return known
   const { uptimeS, bootId } = own.value
   const isSame = known !== undefined && isSameBoot(known, uptimeS, bootId, own.at)
   const caught = isSame ? known.caught : known !== undefined || uptimeS <= CAUGHT_WITHIN_S
-  // Tasks bear the time of their node.
+  // Task times are on the clock of their node.
   const bootedS = model.at.wallMs / 1000 - uptimeS - elapsedMs(own.at, model.at) / 1000 + (node.clockOffsetS ?? 0)
   const boot: NodeBoot = {
     number: isSame ? known.number : (known?.number ?? 0) + 1,
@@ -49,12 +49,12 @@ function watchBoot(before: BootMemory, node: NodeModel, model: ClusterModel): No
   return model.sections.tasks?.fresh === true ? withoutNew(boot, node.name, model) : boot
 }
 
-/** Whether a stopped guest has come to its node, or was set to start with it, since that booted, and has not run since. */
+/** Reports whether a stopped guest has not run yet, having arrived or been set to `onboot` after its node booted. */
 export function waitsForFirstStart({ id }: GuestModel, { steady, inUse }: NodeBoot): boolean {
   return !steady.includes(id) && !inUse.includes(id)
 }
 
-/** What tasks report about guests that were there when the node was first seen is kept: they leave the list. */
+/** Removes guests that the tasks show to be newer than the boot. This is recorded because tasks drop off the list. */
 function withoutNew(boot: NodeBoot, name: string, { guests, tasks }: ClusterModel): NodeBoot {
   const isNew = (guest: GuestModel) =>
     guest.node === name && guest.running === false && !boot.inUse.includes(guest.id) && isMadeSince(guest, boot, tasks)
@@ -103,7 +103,9 @@ function steadyOf(before: readonly string[] | undefined, node: string, { guests 
   return before === undefined ? fitting : before.filter((id) => fitting.includes(id))
 }
 
-/** Kept for the boot, so that one whose row was gone for a moment is not a new guest. */
+/**
+ * Returns the guests in use. They are kept for the whole boot, so that a briefly missing row does not make a guest new.
+ */
 function inUseOf(
   known: NodeBoot | undefined,
   node: string,

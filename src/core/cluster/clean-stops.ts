@@ -5,21 +5,21 @@ import { isRunning } from './tasks.ts'
 export type CleanStop = {
   readonly kind: 'rebooting' | 'shut-down'
   readonly at: At
-  /** Its peers heard its goodbye, which is the same for a reboot and a shutdown: any other sign knows better. */
+  /** True if the kind was guessed from a corosync leave message, which is the same for reboots and shutdowns. */
   readonly isGuess?: true
 }
-/** By node. Signs that a node is about to go down because somebody wants it to, remembered until it is back. */
+/** The signs of an intentional shutdown or reboot, by node. They are kept until the node is back. */
 export type StopSigns = Readonly<Record<string, CleanStop & { readonly gone: boolean; readonly byMaintenance?: true }>>
 
-/** A host that was shut down on purpose is given so long before its absence is an alert: it may have been forgotten. */
+/** A host that was shut down on purpose triggers an alert after this time, in case it was forgotten. */
 export const SHUT_DOWN_MS = 3_600_000
 
-/** A sign that nothing came of for so long was none: somebody only stopped all guests. */
+/** If the node is still up this long after a sign, the sign is dropped: a user probably just stopped all guests. */
 const NOTHING_CAME_MS = 300_000
-/** One that did not come back for so long is no longer rebooting; from then on others may say what is the matter. */
+/** A node that has been gone this long no longer counts as cleanly stopped, and the usual rules apply again. */
 const FORGET_MS = 24 * 3_600_000
 
-/** Takes in what the cluster shows now: to be called at each judgement, with what it answered before. */
+/** Updates the stop signs from the cluster model. Call it on every evaluation with its previous result. */
 export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
   const after: Record<string, StopSigns[string]> = {}
   for (const node of model.nodes) {
@@ -32,7 +32,8 @@ export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
     const ageMs = elapsedMs(at, model.at)
     const isBack = known?.gone === true && node.isThere === true && sign === undefined
     const isOver = ageMs > (gone ? FORGET_MS : NOTHING_CAME_MS)
-    // An LRM that is in maintenance for a reboot stays so until the node is gone. This one was only slow to leave it.
+    // An LRM in maintenance for a reboot stays there until the node is gone. If it is active again, it was just slow to
+    // leave.
     const hasLeftMaintenance = known?.byMaintenance && node.isThere === true && node.lrm?.mode === 'active'
     if (isBack || (sign === undefined && (isOver || hasLeftMaintenance))) continue
     const byMaintenance = sign === undefined ? known?.byMaintenance : node.lrm?.mode === 'maintenance'
@@ -41,13 +42,13 @@ export function watchStops(before: StopSigns, model: ClusterModel): StopSigns {
   return after
 }
 
-/** Those that have gone: what is still there has not stopped. */
+/** Returns the clean stops of the nodes that have actually gone down. */
 export function goneCleanly(signs: StopSigns): Readonly<Record<string, CleanStop>> {
   const gone = Object.entries(signs).filter(([, sign]) => sign.gone)
   return Object.fromEntries(gone.map(([node, { kind, at }]) => [node, { kind, at }]))
 }
 
-/** What journals report goes before signs; a guess comes after them. */
+/** Merges both sources of clean stops. Journal entries override cluster signs, unless they are only guesses. */
 export function allStops<S extends CleanStop = CleanStop>(
   signs: Readonly<Record<string, S>>,
   fromJournals: Readonly<Record<string, NoInfer<S>>>,
@@ -58,7 +59,10 @@ export function allStops<S extends CleanStop = CleanStop>(
   return { ...signs, ...Object.fromEntries(sure) }
 }
 
-/** A `stopall` of all guests may be a reboot, a shutdown or neither: it is taken for what holds for a boot's time only. */
+/**
+ * Returns the kind of stop that a node shows signs of. A `stopall` task may mean a reboot, a shutdown or neither, so it
+ * is treated as a reboot, which has the shorter grace period.
+ */
 function signOf({ name, isThere, stopping }: NodeModel, { tasks }: ClusterModel): CleanStop['kind'] | undefined {
   if (stopping !== undefined || isThere !== true) return stopping
   const isStopping = tasks.some((task) => task.type === 'stopall' && task.node === name && isRunning(task))

@@ -2,15 +2,15 @@ import { list } from '../phrase.ts'
 import { memberPoint, saidAtOnce } from './since.ts'
 import type { ClusterStatus, Read } from './types.ts'
 
-/** A point on which views that were read lately differ. */
+/** A disagreement between recently read views. */
 export type Difference = {
   readonly about: 'membership' | 'quorum' | 'configuration'
-  /** With `membership`: the node that some see as a member and others do not. */
+  /** For `membership`, the node that only some views list as a member. */
   readonly node?: string
   readonly sentence: string
 }
 
-/** One view as it is compared. */
+/** A view, reduced to the fields that are compared. */
 export type Sight = {
   readonly node: string
   readonly status: ClusterStatus
@@ -18,7 +18,7 @@ export type Sight = {
   readonly read: Pick<Read<ClusterStatus>, 'at' | 'since'>
 }
 
-/** On what the views differ, in sentences that name who says what; and the first that puts the believed view in doubt. */
+/** Describes the differences between the views, and returns the first one that casts doubt on the trusted view. */
 export function differencesOf(sights: readonly Sight[]): { differences: readonly Difference[]; doubt?: string } {
   const names = [...new Set(sights.flatMap(({ status }) => status.members.map(({ name }) => name)))].sort()
   const members = names.flatMap((name) => membership(sights, name))
@@ -34,7 +34,7 @@ type Weighed = Difference & { readonly isDoubt: boolean }
 function membership(sights: readonly Sight[], name: string): Weighed[] {
   const [seers, deniers] = apart(sights, memberPoint(name), (sight) => sees(sight, name))
   if (seers.length === 0 || deniers.length === 0) return []
-  // That a node without quorum sees itself is no news, and neither is that it sees nobody else.
+  // A node without quorum always sees itself and often no other node, so neither fact casts doubt.
   const others = seers.filter((sight) => sight.quorate || sight.node !== name)
   return [
     {
@@ -68,7 +68,7 @@ function configuration(sights: readonly Sight[]): Weighed[] {
   return [{ about: 'configuration', sentence: `corosync.conf differs: ${list(words)}.`, isDoubt: false }]
 }
 
-/** Who says yes and who says no; without those that only have not been asked since it changed. */
+/** Splits the views by their answer on one point, ignoring those that were last read before the answer changed. */
 function apart(sights: readonly Sight[], point: string, says: (sight: Sight) => boolean): [Sight[], Sight[]] {
   const isContradicted = (sight: Sight) =>
     sights.some((other) => says(other) !== says(sight) && saidAtOnce(sight.read, other.read, point))

@@ -13,14 +13,14 @@ const without3 = { sees: ['pve1', 'pve2'] }
 const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
 const service = (sid: string, node: string, state: string): HaService => ({ sid, node, state, requestState: 'started' })
 
-describe('what the guards are fed', () => {
-  it('is nothing until a node has reported its view', () => {
+describe('the cluster view for the guards', () => {
+  it('the guards get no view until a node has reported its status', () => {
     expect(
       peers({ specs: { pve1: { noReply: true }, pve2: { noReply: true }, pve3: { noReply: true } } }),
     ).toBeUndefined()
   })
 
-  it('is that all is healthy', () => {
+  it('the guards see a healthy cluster as quorate with all its members', () => {
     const word = (...seenBy: string[]) => ({ at: ago(5), quorate: true, seenBy })
     expect(peers()).toEqual({
       at: ago(5),
@@ -39,7 +39,7 @@ describe('what the guards are fed', () => {
     })
   })
 
-  it('is that a dead node is not a member and costs nothing, while each of the others would cost quorum', () => {
+  it('a dead node is not a member and costs no quorum, while each remaining node would', () => {
     expect(peers({ specs: dead3 })).toMatchObject({
       quorate: true,
       nodes: ['pve1', 'pve2', 'pve3'],
@@ -49,12 +49,12 @@ describe('what the guards are fed', () => {
     })
   })
 
-  it('is no member at all where no node has quorum', () => {
+  it('the guards see no members if no node has quorum', () => {
     const alone = { pve1: { sees: ['pve1'] }, pve2: { noReply: true }, pve3: { sees: ['pve3'], ageS: 2 } }
     expect(peers({ specs: alone })).toMatchObject({ quorate: false, members: [], at: ago(2), costsQuorum: [] })
   })
 
-  it('finds hosts by name, else by address, and leaves out those that are no nodes', () => {
+  it('hosts are matched by name and then by address, and hosts that are not nodes are omitted', () => {
     const others = [
       { name: 'PVE1', address: 'pve1.example' },
       { name: 'attic', address: '10.0.0.3' },
@@ -63,22 +63,25 @@ describe('what the guards are fed', () => {
     expect(peersView(lab(), others, [], NOW)).toMatchObject({ nodes: ['PVE1', 'attic'], members: ['PVE1', 'attic'] })
   })
 
-  it('never gives the host of one node to another', () => {
-    // The host is called as one node and has the address of another: its name is what a person chose.
+  it('the host of one node is never assigned to another', () => {
+    // The host has the name of one node and the address of another. The name wins, because a user chose it.
     expect(peersView(lab(), [{ name: 'pve1', address: '10.0.0.2' }], [], NOW)?.nodes).toEqual(['pve1'])
   })
 })
 
-describe('HA at work', () => {
-  it.each(['fence', 'recovery', 'migrate', 'relocate'])('a service in %s is reported', (state) => {
+describe('HA activity', () => {
+  it.each(['fence', 'recovery', 'migrate', 'relocate'])('a service in state %s makes HA busy', (state) => {
     expect(peers({ ha: { services: [service('vm:100', 'pve2', state)] } })?.haBusy).toContain('vm:100')
   })
 
-  it.each(['started', 'stopped', 'error', 'freeze', 'ignored', 'request_stop'])('a service in %s is not', (state) => {
-    expect(peers({ ha: { services: [service('vm:100', 'pve2', state)] } })?.haBusy).toBeUndefined()
-  })
+  it.each(['started', 'stopped', 'error', 'freeze', 'ignored', 'request_stop'])(
+    'a service in state %s does not make HA busy',
+    (state) => {
+      expect(peers({ ha: { services: [service('vm:100', 'pve2', state)] } })?.haBusy).toBeUndefined()
+    },
+  )
 
-  it('the node that is fenced is the one whose death is dealt with', () => {
+  it('the node whose failure HA is handling is reported as fenced', () => {
     const ha = {
       services: [service('vm:100', 'pve3', 'fence')],
       nodeStates: { pve1: 'online', pve2: 'online', pve3: 'fence' },
@@ -89,11 +92,11 @@ describe('HA at work', () => {
     })
   })
 
-  it('a node that is there is never the fenced one', () => {
+  it('an online node is never reported as fenced', () => {
     expect(peers({ ha: { services: [service('vm:100', 'pve3', 'recovery')] } })?.fencedNodes).toEqual([])
   })
 
-  it('a dead master that nobody has replaced is reported, and is the fenced one', () => {
+  it('a dead HA master that has not been replaced makes HA busy and is reported as fenced', () => {
     const ha = { services: [service('vm:100', 'pve1', 'started')], master: { node: 'pve3', timestampS: 1 } }
     expect(peers({ specs: dead3, ha })).toMatchObject({
       fencedNodes: ['pve3'],
@@ -101,11 +104,11 @@ describe('HA at work', () => {
     })
   })
 
-  it('an unresponsive node without any service is no work for HA', () => {
+  it('an unresponsive node does not make HA busy if there are no services', () => {
     expect(peers({ specs: dead3, ha: { nodeStates: { pve3: 'unknown' } } })?.haBusy).toBeUndefined()
   })
 
-  it('what cannot be read holds, and a version without HA does not', () => {
+  it('an unreadable HA status counts as busy, but a version without HA does not', () => {
     const old = { view: { ha: read(haStatus(['pve1']), 300) } }
     expect(peers(old)?.haBusy).toBe('The HA status was last read 5 min ago.')
     expect(peers({ view: { ha: undefined } })?.haBusy).toBe('The HA status has not been read yet.')
@@ -114,23 +117,23 @@ describe('HA at work', () => {
   })
 })
 
-describe('storage in trouble', () => {
+describe('storage problems', () => {
   const nfs = (node: string, status: string) => storage(node, 'nfs', { status, shared: true })
 
-  it('a shared one that is active nowhere holds, one that is active somewhere does not', () => {
+  it('a shared storage blocks power cuts only if it is inactive on every node', () => {
     const gone = ['pve1', 'pve2', 'pve3'].map((node) => nfs(node, 'inactive'))
     expect(peers({ storages: gone })?.storageTrouble).toBe('Shared storage nfs is inactive on every node.')
     expect(peers({ storages: [nfs('pve1', 'available'), nfs('pve2', 'inactive')] })?.storageTrouble).toBeUndefined()
   })
 
-  it('one without guests, or one of a node alone, does not', () => {
+  it('a local storage, or one without guests, does not block power cuts', () => {
     const iso = storage('pve1', 'iso', { status: 'inactive', shared: true, content: 'iso,backup' })
     expect(peers({ storages: [iso, storage('pve1', 'local', { status: 'inactive' })] })?.storageTrouble).toBeUndefined()
   })
 
   const ceph = (health: Ceph['health'], ...checks: string[]) =>
     peers({ view: { ceph: read({ health, checks }) } })?.storageTrouble
-  it('Ceph holds where data cannot be reached, and not for what a dead host brings about or a mere flag', () => {
+  it('Ceph blocks power cuts if data is unavailable, but not for a flag or the effects of a dead host', () => {
     expect(ceph('HEALTH_OK')).toBeUndefined()
     expect(ceph('HEALTH_WARN', 'OSDMAP_FLAGS: noout flag(s) set')).toBeUndefined()
     expect(ceph('HEALTH_WARN', 'OSD_DOWN: 2 osds down', 'OSD_HOST_DOWN: 1 host down', 'PG_DEGRADED: x')).toBeUndefined()
@@ -141,35 +144,35 @@ describe('storage in trouble', () => {
   })
 })
 
-describe('tasks that must not be cut', () => {
-  it('are reported for the node on which they run', () => {
+describe('uninterruptible tasks', () => {
+  it('an uninterruptible task is reported for the node on which it runs', () => {
     const tasks = [task('vzdump', 'pve1', '100'), task('qmigrate', 'pve1', '101'), task('aptupdate', 'pve2')]
     expect(peers({ tasks })?.tasks).toEqual({
       pve1: 'pve1 is running tasks that must not be interrupted: a backup (100) and a migration (101).',
     })
   })
 
-  it('that ended are not', () => {
+  it('a finished task does not block power cuts', () => {
     expect(peers({ tasks: [task('vzdump', 'pve1', '100', { endS: 5, status: 'OK' })] })?.tasks).toEqual({})
   })
 
-  it('of a dead node are what it was last heard to do, and hold nothing', () => {
+  it('the last known tasks of a dead node do not block power cuts', () => {
     expect(peers({ specs: dead3, tasks: [task('vzdump', 'pve3', '100')] })?.tasks).toEqual({})
   })
 
-  it('of a node that is cut off but says so itself hold', () => {
+  it('a task that an isolated node still reports blocks power cuts', () => {
     const specs = { pve1: without3, pve2: without3, pve3: { sees: ['pve3'] } }
     expect(Object.keys(peers({ specs, tasks: [task('vzdump', 'pve3', '100')] })?.tasks ?? {})).toEqual(['pve3'])
   })
 })
 
-describe('the rest', () => {
-  it('maintenance is reported by the manager or by the node’s own resource manager', () => {
+describe("maintenance, clean stops and the watchdog's own guest", () => {
+  it('maintenance is detected from the HA manager or from the node’s LRM', () => {
     expect(peers({ ha: { nodeStates: { pve2: 'maintenance' } } })?.inMaintenance).toEqual(['pve2'])
     expect(peers({ ha: { lrms: [lrm('pve3', 'maintenance mode')] } })?.inMaintenance).toEqual(['pve3'])
   })
 
-  it('maintenance that nobody asked for is a way into a reboot, and ends with its boot grace', () => {
+  it('unrequested maintenance counts as the start of a reboot, and ends with the boot grace period', () => {
     const rebooting = {
       maintenanceWanted: [],
       nodeStates: { pve1: 'online', pve2: 'online', pve3: 'maintenance' },
@@ -182,7 +185,7 @@ describe('the rest', () => {
     expect(peers({ specs: dead3, ha: { ...rebooting, maintenanceWanted: ['pve3'] } })?.inMaintenance).toEqual(['pve3'])
   })
 
-  it('the guest with our address is found where it is placed, running or not known', () => {
+  it("the node of the guest with the watchdog's address is found, if that guest is running or may be", () => {
     const us = { 'qemu/100': config({ addresses: ['10.0.0.50'] }) }
     expect(peers({ guests: [guest(100, 'pve2')], configs: us }, ['10.0.0.50'])?.carriesUs).toEqual(['pve2'])
     expect(peers({ guests: [guest(100, 'pve2')], configs: us }, ['10.0.0.51'])?.carriesUs).toEqual([])
@@ -190,24 +193,24 @@ describe('the rest', () => {
     expect(peers({ guests: [copy], configs: us }, ['10.0.0.50'])?.carriesUs).toEqual([])
   })
 
-  it('a clean stop counts for a node that is gone, and not once it is back', () => {
+  it('a clean stop counts only while the node is gone', () => {
     const cleanStops = { pve3: { kind: 'shut-down' as const, at: NOW } }
     expect(peers({ specs: dead3 }, [], { cleanStops })?.cleanStops).toEqual(cleanStops)
     expect(peers({}, [], { cleanStops })?.cleanStops).toEqual({})
   })
 })
 
-describe('what the other nodes say of one', () => {
+describe('peer reports about a node', () => {
   const two = ['pve1', 'pve2']
   const votes = read(two.map((node, index) => ({ node, nodeId: index + 1, votes: 1 })))
   const dead = { nodes: two, specs: { pve1: { sees: ['pve1'] }, pve2: { noReply: true } } }
 
-  it('is never its own word, however fresh that is', () => {
+  it("the peer report about a node never uses that node's own view", () => {
     const specs = { pve1: { sees: ['pve1'], ageS: 3 }, pve2: { sees: two, quorate: true, ageS: 9 } }
     expect(peers({ nodes: two, specs, view: { votes } })?.words?.pve2).toMatchObject({ quorate: false, seenBy: [] })
   })
 
-  it('without quorum comes with who else could have it', () => {
+  it('a peer report without quorum lists the votes that could form a quorum elsewhere', () => {
     const elsewhere = { neededVotes: 2, hosts: { pve2: 1 }, awayBefore: [], others: {} }
     expect(peers({ ...dead, view: { votes } })?.words?.pve2).toEqual({
       at: ago(5),
@@ -222,7 +225,7 @@ describe('what the other nodes say of one', () => {
     })
   })
 
-  it('says nothing of quorum elsewhere before it is known who votes', () => {
+  it('a peer report omits the votes elsewhere until the voters are known', () => {
     expect(peers(dead)?.words?.pve2?.elsewhere).toBeUndefined()
     expect(peers({ ...dead, view: { votes, qdevice: undefined } })?.words?.pve2?.elsewhere).toBeUndefined()
   })
@@ -238,7 +241,7 @@ describe('for any views', () => {
   })
   const specs = fc.tuple(spec, spec, spec).map(([a, b, c]) => ({ pve1: a, pve2: b, pve3: c }))
 
-  it('no host is a member that the believed view does not see', () => {
+  it('a host is a member only if the trusted view lists its node as online', () => {
     fc.assert(
       fc.property(specs, (each) => {
         const views = lab({ specs: each })

@@ -11,15 +11,15 @@ import { storageTrouble } from './storage-trouble.ts'
 import type { ClusterViews } from './types.ts'
 import { uncutTasks } from './uncut-tasks.ts'
 
-/** What others know: clean stops by node, from its journal or from signs of the cluster. */
+/** Additional inputs, including the clean stops by node that were detected from journals or the cluster state. */
 export type PeersBeside = { readonly cleanStops?: Readonly<Record<string, CleanStop>>; readonly pollMs?: number }
 export type PeersSources = PeersBeside & {
   readonly views: ClusterViews
-  /** Hosts that are configured in no watched cluster. */
+  /** The hosts that are not configured in any monitored cluster. */
   readonly outsiders?: readonly ClusterHost[]
 }
 
-/** What the guards ask for; undefined until a node has reported its view. */
+/** Returns the view of the cluster that the guards use, or undefined until a node has reported its status. */
 export function peersView(
   views: ClusterViews,
   hosts: readonly ClusterHost[],
@@ -64,7 +64,7 @@ export function peersOf(
     viewsDisagree: doubt,
     haBusy: busy,
     fencedNodes: toHosts(fenced),
-    // Only of those that are there: whoever is away has no vote to lose.
+    // This lists only online nodes, because an offline node has no vote to lose.
     costsQuorum: named(({ costsQuorum }) => costsQuorum === true),
     storageTrouble: storageTrouble(model),
     tasks: byHost(uncutTasks(model)),
@@ -85,7 +85,7 @@ function bootsOf(nodes: readonly NodeModel[]): NonNullable<PeersView['boots']> {
   return Object.fromEntries(reported)
 }
 
-/** A node that is there has not stopped, or is back. */
+/** Drops the clean stops of nodes that are present, because they have either not stopped yet or are back. */
 function cleanStopsOfGone(stops: Readonly<Record<string, CleanStop>>, nodes: readonly NodeModel[]) {
   const there = new Set(nodes.filter(({ isThere }) => isThere === true).map(({ name }) => name))
   return Object.fromEntries(Object.entries(stops).filter(([node]) => !there.has(node)))
@@ -96,7 +96,10 @@ function lastAt(views: readonly { readonly at?: At; readonly ageMs?: number }[])
   return reported.sort((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0))[0]?.at
 }
 
-/** A guest that is known to be stopped may have our address, too: a copy of us, or what we were moved from. */
+/**
+ * Reports whether a guest runs this watchdog. Stopped guests are excluded, because a clone or an old copy may have the
+ * same address.
+ */
 export function isUs({ addresses, running, template }: GuestModel, ownAddresses: readonly string[]): boolean {
   return !template && running !== false && addresses.some((address) => ownAddresses.includes(address))
 }

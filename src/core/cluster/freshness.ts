@@ -1,16 +1,16 @@
 import { type At, elapsedMs } from '../time.ts'
 import type { Read, Section } from './types.ts'
 
-/** How often the quickest sections are read, unless configured otherwise. */
+/** The default poll interval of the most frequently read sections. */
 export const USUAL_POLL_MS = 15_000
 
-/** A view older than this decides nothing. The guards have the same limit. */
+/** Views older than this are not used for decisions. The guards apply the same limit. */
 export const VIEW_LIMIT_MS = 60_000
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
 
-/** So many readings may be missed before what a section reported is no longer about now. */
+/** The age at which each section becomes stale, as a number of polls or as a fixed time. */
 const LIMITS: Readonly<Record<Section, { readonly polls: number } | { readonly ms: number }>> = {
   status: { polls: 4 },
   resources: { polls: 4 },
@@ -22,7 +22,7 @@ const LIMITS: Readonly<Record<Section, { readonly polls: number } | { readonly m
   votes: { polls: 16 },
   replication: { polls: 16 },
   ceph: { polls: 16 },
-  // Read a part at a time; what was read once changes seldom.
+  // These sections are read in batches and rarely change.
   guests: { ms: 2 * HOUR },
   version: { ms: 2 * HOUR },
   backups: { ms: 30 * MINUTE },
@@ -31,7 +31,7 @@ const LIMITS: Readonly<Record<Section, { readonly polls: number } | { readonly m
   updates: { ms: 4 * HOUR },
 }
 
-/** How old a reading of `section` may be and still be about now, in milliseconds. */
+/** Returns the age in milliseconds up to which a reading of `section` is fresh. */
 export function limitMs(section: Section, pollMs = USUAL_POLL_MS): number {
   const limit = LIMITS[section]
   return 'ms' in limit ? limit.ms : Math.max(VIEW_LIMIT_MS, limit.polls * pollMs)

@@ -1,21 +1,21 @@
 import type { ClusterModel, GuestModel } from './model-types.ts'
 import type { Replication } from './types.ts'
 
-/** Matched against the tags joined by `;`, as they are in the metrics: the same pattern serves in rules. */
+/** Matches the tags joined by `;`, as they appear in the metrics, so that Prometheus rules can use the same pattern. */
 export const SILENCED = /^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$/
 
 export function isSilenced({ tags }: Pick<GuestModel, 'tags'>): boolean {
   return SILENCED.test(tags.join(';'))
 }
 
-/** HA starts and stops it, and nobody else may. */
+/** Reports whether HA manages the guest, in which case only HA may start and stop it. */
 export function isManagedByHa({ ha, row }: GuestModel): boolean {
   return ha !== undefined
     ? ha.state !== 'ignored' && ha.requestState !== 'ignored'
     : row.haState !== undefined && row.haState !== 'ignored'
 }
 
-/** Whether it is meant to run: HA's order counts where HA manages it, else onboot. Undefined where that is not known. */
+/** Reports whether a guest should run, by its requested HA state or else by `onboot`. Returns undefined if unknown. */
 export function shouldRun(guest: GuestModel): boolean | undefined {
   if (guest.template) return false
   if (!isManagedByHa(guest)) return guest.onboot
@@ -24,7 +24,10 @@ export function shouldRun(guest: GuestModel): boolean | undefined {
   return requestState === undefined ? state === 'started' : requestState === 'started'
 }
 
-/** Why nobody expects a replication job to run now. Undefined where it should. `inHands`: nodes that somebody works on. */
+/**
+ * Explains why a replication job is not expected to run now, or returns undefined if it is. `inHands` lists the nodes
+ * that are out of service on purpose.
+ */
 export function whyNotReplicated(
   { id, idle, source, target }: Replication,
   { nodes }: Pick<ClusterModel, 'nodes'>,
@@ -37,7 +40,7 @@ export function whyNotReplicated(
   return away === undefined ? undefined : `${away.name} is in maintenance.`
 }
 
-/** `web1 (qemu/100)`. */
+/** Returns a display name such as `web1 (qemu/100)`. */
 export function guestName({ id, name }: Pick<GuestModel, 'id' | 'name'>): string {
   return name === '' || name === id ? id : `${name} (${id})`
 }

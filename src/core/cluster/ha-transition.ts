@@ -3,21 +3,23 @@ import type { ClusterModel } from './model-types.ts'
 import type { HaService, HaStatus } from './types.ts'
 
 export type HaTransition = {
-  /** What HA is doing that a cut would disturb; undefined where it rests. */
+  /** Describes the HA activity that cutting power would disturb. Undefined if HA is idle. */
   readonly busy?: string
-  /** Nodes that are gone and whose loss is what HA deals with: to cut them disturbs nothing. */
+  /** The offline nodes whose failure HA is handling. Cutting their power disturbs nothing. */
   readonly fenced: readonly string[]
 }
 
-/** As pve-ha-manager names them. `error`, `freeze`, `ignored` and the like are no movement. */
+/**
+ * The pve-ha-manager states in which a service is moving. States such as `error`, `freeze` and `ignored` are stable.
+ */
 const MOVING = new Set(['fence', 'recovery', 'migrate', 'relocate'])
 const LOST = new Set(['fence', 'recovery'])
-/** The manager has not heard of a node for a while, or is getting its lock. */
+/** The states of a node that has stopped updating the manager, or whose lock the manager is acquiring. */
 const NODE_LOST = new Set(['unknown', 'fence'])
 
 export function haTransition(model: ClusterModel): HaTransition {
   const { ha } = model
-  // A version without it has no HA that could be disturbed.
+  // A version that lacks the HA endpoint has no HA to disturb.
   const missing = model.nodes.some(({ errors }) => errors.ha?.code === 'not-supported')
   if (ha === undefined) return missing ? { fenced: [] } : { busy: 'The HA status has not been read yet.', fenced: [] }
   if (!ha.fresh) {
@@ -35,7 +37,7 @@ function transitionOf(ha: HaStatus, isOnline: (node: string) => boolean): HaTran
     ...(moving.length > 4
       ? [`${moving.length - 4} more ${moving.length === 5 ? 'service is' : 'services are'} moving`]
       : []),
-    // Without services HA fences nobody.
+    // HA does not fence nodes if it has no services.
     ...(ha.services.length === 0 ? [] : lost.map((node) => `${node} is not responding or is about to be fenced`)),
     ...(masterLost ? [`its manager on ${ha.master?.node} is offline and no other has taken over`] : []),
     ...(ha.armed === 'disarming' ? ['it is being disarmed'] : []),

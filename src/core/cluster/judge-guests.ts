@@ -7,7 +7,7 @@ import type { Backups, GuestConfig, GuestRow, HaStatus, Resources, Task } from '
 export type GuestSources = {
   readonly asked: Asked
   readonly resources: Believed<Resources> | undefined
-  /** By the believed view; no node is where there is none. */
+  /** Reports whether a node is online in the trusted view. Without a trusted view it is always false. */
   readonly isOnline: (node: string) => boolean
   readonly ha: Believed<HaStatus> | undefined
   readonly backups: Believed<Backups> | undefined
@@ -15,7 +15,7 @@ export type GuestSources = {
   readonly results: BackupsByGuest
 }
 
-/** Guests as the newest rows have them, each with its settings, its HA state, and what runs on it. */
+/** Builds the guests from the newest resource rows, with their settings, HA state and running task. */
 export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
   const { resources, ha, backups, tasks, results } = sources
   if (resources === undefined) return []
@@ -30,7 +30,7 @@ export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
       const known = settings.get(id)
       const result = results.get(vmid)
       const backupJob = backups && (uncovered?.has(id) ? 'none' : backupJobOf(row, backups.value))
-      // Written out: with hundreds of guests judged each second, copying what is spread costs more than all the rest.
+      // The fields are listed explicitly, because object spread dominates the cost with hundreds of guests per second.
       return {
         id,
         vmid,
@@ -65,19 +65,19 @@ export function judgeGuests(sources: GuestSources): readonly GuestModel[] {
     .sort((a, b) => a.vmid - b.vmid)
 }
 
-/** `qemu/100` is `vm:100` to HA, `lxc/101` is `ct:101`. */
+/** Returns the HA service ID of a guest: `vm:100` for `qemu/100`, and `ct:101` for `lxc/101`. */
 export function sidOf({ type, vmid }: { readonly type: GuestRow['type']; readonly vmid: number }): string {
   return `${type === 'lxc' ? 'ct' : 'vm'}:${vmid}`
 }
 
-/** Rows of a node that is away look as they did when it was last heard of. */
+/** Reports whether a guest is running. This is unknown if its node is offline, because the rows are then outdated. */
 function runningOf({ status, node }: GuestRow, { resources, isOnline }: GuestSources): boolean | undefined {
   if (resources?.fresh !== true || !isOnline(node)) return undefined
   if (status === 'stopped') return false
   return status === 'unknown' ? undefined : true
 }
 
-/** The newest that any node reported about a guest: a guest may have moved since. */
+/** Returns the newest configuration that any node reported for each guest, because guests can move between nodes. */
 function settingsOf(asked: Asked): ReadonlyMap<string, { readonly config: GuestConfig; readonly ageMs: number }> {
   const newest = new Map<string, { readonly config: GuestConfig; readonly ageMs: number }>()
   for (const view of Object.values(asked.views.views)) {

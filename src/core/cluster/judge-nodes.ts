@@ -19,19 +19,19 @@ export type NodeSources = {
   readonly believed: ClusterStatus | undefined
   readonly margin: QuorumMargin | undefined
   readonly ha: Believed<HaStatus> | undefined
-  /** As it stands in the cluster file system of those that answer; without quorum that no longer changes. */
+  /** The HA status in the cluster file system of the responding nodes. It stops changing when they lose quorum. */
   readonly lastHa: HaStatus | undefined
   readonly resources: Believed<Resources> | undefined
 }
 
-/** Every node that any view or endpoint knows. */
+/** Builds a model of every node that appears in any view or has an endpoint. */
 export function judgeNodes(sources: NodeSources): readonly NodeModel[] {
   const { asked, believed } = sources
   const views = Object.values(asked.views.views)
   const names = new Set<string>([
     ...(believed?.members.map(({ name }) => name) ?? []),
     ...views.map(({ node }) => node),
-    // Without a believed view whatever was last said is all that there is.
+    // Without a trusted view, fall back to the last reported members.
     ...(believed === undefined
       ? views.flatMap(({ status }) => status?.value.members.map(({ name }) => name) ?? [])
       : []),
@@ -44,7 +44,7 @@ function judgeNode(name: string, sources: NodeSources): NodeModel {
   const view = asked.views.views[name]
   const judged = asked.agreement.views[name]
   const member = believed?.members.find((each) => each.name === name) ?? lastMember(asked, name)
-  // A node that the believed view does not list at all is not a member of the cluster any more.
+  // A node that the trusted view does not list is no longer a member of the cluster.
   const online = believed?.members.some((each) => each.name === name && each.online)
   const row = online === true ? resources?.value.nodes.find(({ node }) => node === name) : undefined
   const lrm = ha?.value.lrms.find(({ node }) => node === name)
@@ -82,11 +82,11 @@ function presence(name: string, { views, agreement }: Asked): boolean | undefine
   if (own?.status === undefined) return undefined
   const standing = agreement.views[name]?.standing
   if (own.errors.status === undefined && (standing === 'fresh' || standing === 'no-quorum')) return true
-  // Others may see it that do not answer us.
+  // Nodes that the watchdog cannot reach may still see this one.
   return own.status.value.members.length === 1 ? false : undefined
 }
 
-/** Where it is unknown who requested it, it counts as a person's. */
+/** Reports whether a node is in HA maintenance. If the requester is unknown, an operator is assumed. */
 function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean | undefined): boolean {
   if (ha === undefined) return false
   const { maintenanceWanted } = ha
@@ -95,10 +95,11 @@ function inMaintenance(name: string, ha: HaStatus | undefined, isThere: boolean 
 }
 
 /**
- * An LRM writes what its node is stopped for before it goes, and that stands until it runs again (pve-ha-manager,
- * PVE/HA/LRM.pm, `shutdown_request`). It is not sure: with some policies a reboot is a plain stop for it, and it is in
- * restart mode as well when only its own package is updated. Journals know better. Maintenance that nobody asked for is
- * the way into a reboot or a shutdown: it is taken for the one that holds for a boot's time only.
+ * Infers from the LRM mode whether a node is rebooting or shutting down. The LRM records the mode before it stops, and
+ * it remains until the next start (pve-ha-manager, PVE/HA/LRM.pm, `shutdown_request`).
+ *
+ * Journals are more reliable: some policies record a reboot as a shutdown, and a package update also sets restart mode.
+ * Unrequested maintenance precedes both kinds of stop and is treated as a reboot, which has the shorter grace period.
  */
 function stoppingOf(
   name: string,
@@ -109,7 +110,7 @@ function stoppingOf(
   const lrm = ha && lrmOf(name, ha)
   if (lrm === undefined) return undefined
   const { mode, state } = lrm
-  // Of a node that is gone the words say little: they are those of its last minutes.
+  // The status text of an offline node dates from its last minutes, so it is ignored.
   const words = isThere === true && !lrm.dead ? `${state} ${lrm.words}` : ''
   if (mode === 'restart' || /\bre(?:start|boot) mode\b/.test(words)) return 'rebooting'
   if (mode === 'shutdown' || /\bshutdown (?:mode|request)\b/.test(words)) return 'shut-down'
@@ -132,7 +133,7 @@ function lrmOf(name: string, ha: HaStatus) {
   return ha.lrms.find(({ node }) => node === name)
 }
 
-/** What the node says of itself. */
+/** Returns the fields that come from the node's own endpoint. */
 function ownOf(asked: Asked, view: NodeView | undefined, online: boolean | undefined, rowUptimeS: number | undefined) {
   const of = <F extends Field>(field: F) => (view === undefined ? undefined : believeOf(asked, view, field))
   const own = of('own')
@@ -152,7 +153,7 @@ function ownOf(asked: Asked, view: NodeView | undefined, online: boolean | undef
   }
 }
 
-/** Of a kernel that Proxmox did not make nothing is known. */
+/** Reports whether a newer kernel is installed. Returns undefined if the running kernel is not from Proxmox. */
 function rebootRequired({ runningKernel, newestKernel }: Updates): boolean | undefined {
   if (runningKernel === undefined || newestKernel === undefined || !runningKernel.endsWith('-pve')) return undefined
   return runningKernel !== newestKernel

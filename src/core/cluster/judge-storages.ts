@@ -8,7 +8,7 @@ export type StorageSources = {
   readonly isOnline: (node: string) => boolean
 }
 
-/** Each storage of each node, by the node's own word where it was reported lately, else by the rows of the others. */
+/** Builds the storages of each node from its own recent report, or else from the cluster's resource rows. */
 export function judgeStorages(sources: StorageSources): readonly StorageModel[] {
   const found = new Map<string, StorageModel>()
   for (const row of sources.resources?.value.storages ?? []) {
@@ -43,7 +43,7 @@ function ofRow(row: StorageRow, { resources, isOnline }: StorageSources): Storag
   }
 }
 
-/** The size of a storage that is not active is reported as 0: then the one that was last known stays. */
+/** Proxmox reports the size of an inactive storage as 0, so the last known size is kept. */
 function ofStatus(node: string, status: StorageStatus, ageMs: number, row: StorageModel | undefined): StorageModel {
   const { storage, type, content, shared, active, totalBytes } = status
   const sized = totalBytes > 0 || row === undefined ? status : row

@@ -29,7 +29,7 @@ describe('the quorum margin', () => {
     ['one node of two and a QDevice', [true, false], qdevice('connected'), [3, 2, 2, 0]],
     ['three nodes and an LMS QDevice', three, qdevice('connected', 'LMS'), [5, 3, 5, 2]],
     ['three nodes and an LMS QDevice that is lost', three, qdevice('failed', 'LMS'), [5, 3, 3, 0]],
-  ])('%s', (_, online, device, [expected, needed, present, survives]) => {
+  ])('the quorum margin is correct for %s', (_, online, device, [expected, needed, present, survives]) => {
     expect(quorumMargin(cluster(online), undefined, device)).toMatchObject({
       expectedVotes: expected,
       neededVotes: needed,
@@ -38,7 +38,7 @@ describe('the quorum margin', () => {
     })
   })
 
-  it('counts votes as they are configured, the heaviest node failing first', () => {
+  it('the margin uses the configured votes, and assumes that the node with the most votes fails first', () => {
     const votes = [
       { node: 'pve1', nodeId: 1, votes: 2 },
       { node: 'pve2', nodeId: 2, votes: 1 },
@@ -52,12 +52,12 @@ describe('the quorum margin', () => {
     expect(without.missingVotes).toBe(1)
   })
 
-  it('counts a node of the configuration that the view does not list as away', () => {
+  it('a configured node that the view does not list counts as offline', () => {
     const votes = ['pve1', 'pve2', 'pve3', 'pve4'].map((node, index) => ({ node, nodeId: index + 1, votes: 1 }))
     expect(quorumMargin(cluster(three), votes, undefined)).toMatchObject({ expectedVotes: 4, presentVotes: 3 })
   })
 
-  it('says of each node whether its loss costs quorum', () => {
+  it('the margin shows for each node whether losing it costs quorum', () => {
     expect(quorumMargin(cluster(three), undefined, undefined).losingCosts).toEqual({
       pve1: false,
       pve2: false,

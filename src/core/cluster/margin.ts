@@ -6,7 +6,7 @@ export function reportedMargin({ margin }: { readonly margin?: QuorumMargin }): 
   return margin?.withQdevice ?? margin
 }
 
-/** As `quorumMargin`, for a QDevice to which `connected` nodes have a connection. Each node has a daemon of its own. */
+/** Computes the quorum margin when only `connected` nodes reach the QDevice. Each node runs its own QDevice daemon. */
 export function marginOf(
   status: ClusterStatus,
   votes: readonly NodeVotes[] | undefined,
@@ -22,8 +22,8 @@ export function marginOf(
 }
 
 /**
- * `votes` are those of corosync.conf; where they cannot be read each member counts one, as Proxmox sets it up. With its
- * QDevice lost a cluster still says that it is quorate: only the margin shows it.
+ * Computes the quorum margin. `votes` come from corosync.conf; if they are unknown, each member has one vote, as is the
+ * Proxmox default. A cluster that loses its QDevice stays quorate, so only the margin shows the loss.
  */
 export function quorumMargin(
   status: ClusterStatus,
@@ -37,7 +37,7 @@ export function quorumMargin(
     expectedVotes: expected,
     neededVotes,
   } = expectedVotes([...names], votes ?? [], qdevice)
-  // Nodes of corosync.conf that the view does not list are away.
+  // Nodes that are in corosync.conf but not in the view are offline.
   const isOnline = (node: string) => status.members.some(({ name, online }) => name === node && online)
   const nodes = [...names].map((name) => ({ name, online: isOnline(name), votes: votesOf(name) }))
   const state = qdevice?.state ?? 'none'
@@ -59,7 +59,7 @@ export function quorumMargin(
   }
 }
 
-/** What corosync counts with, whoever is there. */
+/** Returns the votes that corosync expects, regardless of which nodes are online. */
 export function expectedVotes(nodes: readonly string[], votes: readonly NodeVotes[], qdevice: QDevice | undefined) {
   const known = new Map(votes.map((each) => [each.node, each.votes]))
   const votesOf = (node: string) => known.get(node) ?? 1
@@ -69,12 +69,15 @@ export function expectedVotes(nodes: readonly string[], votes: readonly NodeVote
   return { votesOf, qdeviceVotes, expectedVotes: expected, neededVotes: Math.floor(expected / 2) + 1 }
 }
 
-/** corosync-qdevice(8): `ffsplit` has one vote, `lms` one less than there are nodes. */
+/** According to corosync-qdevice(8), `ffsplit` provides one vote, and `lms` one fewer than the number of nodes. */
 function votesOfQdevice(algorithm: string | undefined, nodes: number): number {
   return /^lms$/i.test(algorithm ?? '') ? Math.max(1, nodes - 1) : 1
 }
 
-/** The worst case: the nodes with the most votes fail first. */
+/**
+ * Returns how many node failures the cluster survives in the worst case, where the nodes with the most votes fail
+ * first.
+ */
 function survivable(votes: readonly number[], spare: number): number {
   let left = spare
   let count = 0

@@ -14,7 +14,7 @@ import { lab } from './testing/lab.ts'
 const nodes = [1, 2].map((n) => ({ name: `pve${n}`, ip: `10.0.0.${n}` }))
 const host = (name: string, more: Partial<ClusterHost> = {}): ClusterHost => ({ name, address: 'far.example', ...more })
 
-describe('a host is matched', () => {
+describe('host matching', () => {
   it.each<[string, ClusterHost[], Record<string, string>]>([
     ['by its short name', [host('PVE1.home.example')], { pve1: 'PVE1.home.example' }],
     ['by the short name of its address', [host('attic', { address: 'pve2.lan' })], { pve2: 'attic' }],
@@ -30,7 +30,7 @@ describe('a host is matched', () => {
       ['pve1.lan', 'pve2.lan'].map((name) => host(name, { resolved: ['10.0.0.1'] })),
       { pve1: 'pve1.lan', pve2: 'pve2.lan' },
     ],
-  ])('%s', (_, hosts, expected) => {
+  ])('a host is matched %s', (_, hosts, expected) => {
     expect(Object.fromEntries(hostsByNode(nodes, hosts))).toEqual(expected)
   })
 })
@@ -42,7 +42,7 @@ describe('a host without a node', () => {
     ['is not in doubt with node: none', [host('pve1'), host('nas', { node: 'none' })], [], []],
     ['is in doubt if its node does not exist', [host('pve1'), host('pve2'), host('x', { node: 'pve9' })], [], ['x']],
     ['is in doubt if it lacks the cluster key', [host('pve1')], [host('pve2'), host('pve1.b'), host('nas')], ['pve2']],
-  ])('%s', (_, hosts, outsiders, expected) => {
+  ])('a host without a node %s', (_, hosts, outsiders, expected) => {
     expect([...unmatchedHosts({ cluster: 'home', nodes }, hosts, outsiders).keys()]).toEqual(expected)
   })
 })
@@ -57,20 +57,20 @@ describe('an unmatched host', () => {
   const refusals = (state: State, purpose: 'recovery' | 'update' | 'ups' | 'operator') =>
     refusalsFor(state, state.policy.hosts[3] as HostPolicy, purpose, NOON)
 
-  it.each(['recovery', 'update', 'ups'] as const)('is not cycled for %s', (purpose) => {
+  it.each(['recovery', 'update', 'ups'] as const)('an unmatched host is not cycled for %s', (purpose) => {
     expect(refusals(feed(calm(), feedsWith({})).state, purpose)).toContainEqual({
       code: 'peers-unknown',
       sentence: expect.stringContaining('no host matches pve3. Set hosts[].node'),
     })
   })
 
-  it('gets the guards of its node once that is configured', () => {
+  it('an unmatched host gets the guards of its node once the node is configured', () => {
     const codes = refusals(feed(calm(), feedsWith({ node: 'pve3' })).state, 'recovery').map(({ code }) => code)
     expect(codes).toContain('peers-see-it')
     expect(codes).not.toContain('peers-unknown')
   })
 
-  it('may be cycled by an operator, unless it may carry the watchdog', () => {
+  it('an operator may cycle an unmatched host, unless the watchdog may be running on it', () => {
     const feeds = feedsWith({})
     expect(refusals(feed(calm(), feeds).state, 'operator')).toEqual([])
     const peers = Object.fromEntries(
@@ -79,7 +79,7 @@ describe('an unmatched host', () => {
     expect(refusals(feed(calm(), { ...feeds, peers }).state, 'operator')).toMatchObject([{ code: 'runs-here' }])
   })
 
-  it('raises an alert that names the key, outlasts a lack of views, and resolves when the key is set', () => {
+  it('an unmatched host raises an alert that names the key, survives missing views, and resolves when the key is set', () => {
     const fired = decide(feed(calm(), feedsWith({}), ago(11 * SECOND)).state, { kind: 'wake' }, NOON)
     expect(fired.incoming).toMatchObject([
       {

@@ -37,8 +37,8 @@ function step(spec: LabSpec, state: MissedStarts = {}, boots: BootMemory = {}, n
 const started = (spec: LabSpec, ...more: Parameters<typeof step> extends [unknown, ...infer R] ? R : never) =>
   step(spec, ...more).start?.guest.id
 
-describe('what a boot has not started', () => {
-  it('is started in start order, after the delays, each once', () => {
+describe('guests that did not start at boot', () => {
+  it('missed guests are started once each, in start order and after their delays', () => {
     const first = step(missed)
     expect(first.start && sayStarted(first.start)).toBe(
       'g102 (qemu/102) did not start when pve1 booted, although it is set to. The watchdog has started it.',
@@ -55,7 +55,7 @@ describe('what a boot has not started', () => {
     expect([last.start, last.waitUntil]).toEqual([undefined, undefined])
   })
 
-  it('is started again after another boot', () => {
+  it('a missed guest is started again after another boot', () => {
     const first = step(missed)
     const rebooted = {
       ...missed,
@@ -64,7 +64,7 @@ describe('what a boot has not started', () => {
     expect(started(rebooted, first.state, first.boots, later(NOW, 1000))).toBe('qemu/102')
   })
 
-  it('is known by the uptime where the boot cannot be determined', () => {
+  it('a new boot is detected by the uptime if there is no boot ID', () => {
     const then = later(NOW, 2_000_000)
     const own = (uptimeS: number, now = NOW): LabSpec => {
       return { ...missed, specs: { pve1: { view: { own: read(nodeStatus({ uptimeS, bootId: undefined }), 5, now) } } } }
@@ -105,7 +105,7 @@ describe('what a boot has not started', () => {
     ['with a storage that nobody reports', { storages: [] }],
     ['with old words on HA', { view: { ha: read(haStatus(['pve1']), 300) } }],
     ['with old words on tasks', { view: { tasks: read([], 900) } }],
-  ])('is not started %s', (_, spec) => {
+  ])('a missed guest is not started %s', (_, spec) => {
     expect(started({ ...missed, ...spec })).toBeUndefined()
   })
 
@@ -133,7 +133,7 @@ describe('what a boot has not started', () => {
       alone({}, { tasks: [task('qmstart', 'pve1', '103', { endS: NOW_S, status: 'no', by: 'watchdog@pve!x' })] }),
     ],
     ['whose own storage is not active', alone({}, { configs: { 'qemu/103': config({ storages: ['nfs'] }) } })],
-  ])('is no guest %s', (_, spec) => {
+  ])('the watchdog does not start a guest %s', (_, spec) => {
     expect(started(spec)).toBeUndefined()
   })
 
@@ -163,17 +163,17 @@ describe('what a boot has not started', () => {
         },
       ),
     ],
-  ])('is a guest %s', (_, spec) => {
+  ])('the watchdog starts a guest %s', (_, spec) => {
     expect(started(spec)).toBe('qemu/103')
   })
 
-  it('is not what ran since and was stopped then', () => {
+  it('a guest that ran after the boot and was then stopped is not started', () => {
     const ran = step({ ...missed, guests: [guest(103, 'pve1')] })
     expect(started({ ...missed, guests: [stopped(103)] }, ran.state, ran.boots, later(NOW, 60_000))).toBeUndefined()
   })
 })
 
-/** What the node's own start of its guests said, 300 s ago. */
+/** Builds the node's `startall` task of 300 s ago, with the given log. */
 function startall(guests: TaskLog['guests'] | 'unreadable', more: Partial<Task> = {}): Task {
   const log = guests === 'unreadable' ? { whole: false, guests: {} } : { whole: true, guests }
   return task('startall', 'pve1', '', { startS: NOW_S - 300, endS: NOW_S - 290, status: 'OK', log, ...more })
@@ -181,7 +181,7 @@ function startall(guests: TaskLog['guests'] | 'unreadable', more: Partial<Task> 
 const ended = (type: string, id: string, more: Parameters<typeof task>[3] = {}) =>
   task(type, 'pve1', id, { startS: NOW_S - 100, endS: NOW_S - 90, status: 'OK', ...more })
 
-describe('by what the node itself started when it booted', () => {
+describe('evidence from the startall task', () => {
   const failed = startall({ 103: { ok: false, why: 'timeout' } })
   const broken = startall({}, { status: 'no quorum' })
   const other = (count: number) => Array.from({ length: count }, (_, i) => ended('aptupdate', `${i}`))
@@ -204,7 +204,7 @@ describe('by what the node itself started when it booted', () => {
     ['to which it did not come, for lost quorum', spec([broken])],
     ['that was backed up since', spec([failed, ended('vzdump', '103')])],
     ['that was made before', spec([failed], { createdS: NOW_S - 90_000 })],
-  ])('a guest is missed %s', (_, each) => {
+  ])('a guest counts as missed %s', (_, each) => {
     expect(started(each)).toBe('qemu/103')
   })
 
@@ -218,11 +218,11 @@ describe('by what the node itself started when it booted', () => {
     ['that somebody tried to start since as root', spec([failed, ended('qmstart', '103', { status: 'timeout' })])],
     ['on a node where somebody stopped all guests since', spec([failed, ended('stopall', '')])],
     ['while that is still to be read', spec([startall({}, { log: 'unread' })])],
-  ])('a guest is not missed %s', (_, each) => {
+  ])('a guest does not count as missed %s', (_, each) => {
     expect(started(each)).toBeUndefined()
   })
 
-  it('one that was set to start with its node only since then is not missed', () => {
+  it('a guest that was set to onboot only after the boot does not count as missed', () => {
     const off = step(spec([broken], { onboot: false }))
     expect(started(spec([broken]), off.state, off.boots, later(NOW, 60_000))).toBeUndefined()
   })
@@ -233,7 +233,7 @@ describe('by what the node itself started when it booted', () => {
     return start && judgeStart(start, { config: config(), ...look }, model)
   }
 
-  it('has its last word right before the start', () => {
+  it('a missed guest is checked once more right before it is started', () => {
     expect(last(spec([failed]), { tasks: [failed] })).toEqual({ is: 'missed' })
     expect(last(spec([failed]))).toEqual({ is: 'missed' })
     expect(last(spec([failed]), { config: config({ onboot: false }) })).toMatchObject({ is: 'unwanted' })
@@ -241,7 +241,7 @@ describe('by what the node itself started when it booted', () => {
     expect(last(spec([failed]), { tasks: [failed, ended('qmstop', '103')] })).toMatchObject({ is: 'unwanted' })
   })
 
-  it('is not sure where its log cannot be read, or the list of tasks is cut short', () => {
+  it('a missed start is uncertain if the log is unreadable or the task list is truncated', () => {
     const why = (result: ReturnType<typeof last>) => (result?.is === 'unsure' ? result.why : result?.is)
     expect(why(last(spec([startall('unreadable')])))).toMatch(/^the startall log of pve1 cannot be read$/)
     const cut = 'the task list of pve1 does not reach back to the boot'

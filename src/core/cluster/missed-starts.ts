@@ -7,36 +7,36 @@ import type { ClusterModel, GuestModel, StorageModel } from './model-types.ts'
 import { isRunning, OF_MANY_GUESTS } from './tasks.ts'
 import type { GuestConfig, Task } from './types.ts'
 
-/** What was tried, by node: once a boot and guest, whatever came of it. */
+/** The start attempts by node. Each guest is tried once per boot, whatever the outcome. */
 export type MissedStarts = Readonly<Record<string, TriedStarts>>
 type TriedStarts = {
-  /** `NodeBoot.number`. */
+  /** The `NodeBoot.number` of the boot that these attempts belong to. */
   readonly boot: number
   readonly tried: readonly string[]
-  /** The start delay of the last one is over then. */
+  /** The time when the startup delay of the last started guest ends. */
   readonly nextAt?: At
 }
 
-/** A guest that is to be looked at closely, and then started. */
+/** A guest that should be checked once more and then started. */
 export type MissedStart = {
   readonly guest: GuestModel
   readonly node: string
   readonly boot: NodeBoot
-  /** The tasks of the node since then are asked for, in seconds of its own clock. */
+  /** The time from which to fetch the node's tasks, in seconds on the node's clock. */
   readonly sinceS: number
 }
 
 export type StartStep = {
   readonly state: MissedStarts
-  /** When this one has ended, ask again. `state` holds already that it was tried. */
+  /** The guest to start, which `state` already records as tried. Ask for the next one when this start has finished. */
   readonly start?: MissedStart
-  /** Nothing to start before then, unless the cluster changes. */
+  /** No guest is due before this time, unless the cluster changes. */
   readonly waitUntil?: At
 }
 
 /**
- * Which onboot guest that its node's boot did not start is next, if any: one at a time, in start order. Nothing without a
- * believed view, and nothing on a node whose own start of all guests still runs.
+ * Picks the next `onboot` guest that did not start with its node, one at a time in start order. It picks none without a
+ * trusted view, and skips nodes that are still starting their guests.
  */
 export function missedStart(
   before: MissedStarts,
@@ -69,8 +69,8 @@ export function missedStart(
 }
 
 /**
- * Onboot guests of the node that have not run since its boot, in start order, but for those of which it is known that the
- * boot had nothing to do with them. Whether each may be started is another matter.
+ * Returns the node's `onboot` guests that have not run since it booted, in start order, except those known to be
+ * stopped for another reason. It does not check whether they may be started.
  */
 export function missedOn(node: string, boot: NodeBoot, model: ClusterModel): readonly GuestModel[] {
   return model.guests
@@ -82,16 +82,16 @@ export function missedOn(node: string, boot: NodeBoot, model: ClusterModel): rea
     .sort(byOrder)
 }
 
-/** What was read of a guest right before its start. */
+/** The data that is read about a guest right before it is started. */
 export type GuestLook = {
   readonly config: GuestConfig
-  /** All that ran on its node since the boot; missing where that could not be read. */
+  /** All tasks on the guest's node since the boot. Undefined if they could not be read. */
   readonly tasks?: readonly Task[]
 }
 
 /**
- * The last word before a start, by what was read just now. `locked`: somebody works on it at this moment, and it is asked
- * again later.
+ * Makes the final decision on a start from freshly read data. `locked` means that the guest is busy and should be
+ * checked again later.
  */
 export function judgeStart(
   { guest, node, boot }: MissedStart,
@@ -134,7 +134,7 @@ function isMissed(guest: GuestModel, { done }: NodeBoot): boolean {
   )
 }
 
-/** Quorate, in agreement, and with every word about now that the choice depends on. */
+/** Reports whether the cluster is quorate, has no split brain, and has fresh data for the decision. */
 function mayStart({ trusted, agreement, sections }: ClusterModel): boolean {
   return (
     trusted &&
@@ -147,7 +147,9 @@ function isReady(guest: GuestModel, storages: readonly StorageModel[]): boolean 
   return guest.lock === undefined && guest.task === undefined && isStorageActive(guest, storages)
 }
 
-/** All of those that it needs; where these are not known, all of the node that can hold guests. */
+/**
+ * Reports whether all storages of a guest are active. If they are unknown, it checks all guest storages of the node.
+ */
 function isStorageActive({ node, needs }: GuestModel, storages: readonly StorageModel[]): boolean {
   const here = storages.filter((storage) => storage.node === node)
   if (needs !== undefined)
@@ -156,7 +158,7 @@ function isStorageActive({ node, needs }: GuestModel, storages: readonly Storage
   return holding.length > 0 && holding.every(({ active }) => active === true)
 }
 
-/** As pve-manager does: by order, those without one last, then by number. */
+/** Sorts guests as pve-manager does: by start order, with unordered guests last, and then by VMID. */
 function byOrder(a: GuestModel, b: GuestModel): number {
   return (a.order ?? Number.MAX_SAFE_INTEGER) - (b.order ?? Number.MAX_SAFE_INTEGER) || a.vmid - b.vmid
 }

@@ -20,18 +20,18 @@ import type {
   Updates,
 } from './types.ts'
 
-/** One Proxmox cluster, merged from the views and judged. Whatever is missing could not be read. */
+/** The state of one Proxmox cluster, merged from the views of its nodes. Fields that could not be read are omitted. */
 export type ClusterModel = {
   readonly cluster: string
   readonly ownName?: string
-  /** When it was judged. */
+  /** The time when the model was built. */
   readonly at: At
   readonly agreement: Agreement
-  /** There is a fresh view with quorum. Otherwise rows are only what was last known. */
+  /** True if there is a fresh view with quorum. Otherwise the model holds only the last known values. */
   readonly trusted: boolean
-  /** Of the believed view. */
+  /** The quorum margin according to the trusted view. */
   readonly margin?: QuorumMargin
-  /** Of each node; missing where nobody reports it, and each then counts one. */
+  /** The votes per node. Undefined if no node reports them; each node then counts as one vote. */
   readonly votes?: readonly NodeVotes[]
   readonly qdevice?: Believed<QDevice>
   readonly ha?: Believed<HaStatus>
@@ -41,12 +41,12 @@ export type ClusterModel = {
   readonly replication: readonly ReplicationModel[]
   readonly backups?: Believed<Backups>
   readonly brokenBackups: readonly BrokenBackup[]
-  /** All that are known, newest first; those that run have no end. */
+  /** All known tasks, newest first. Running tasks have no end time. */
   readonly tasks: readonly Task[]
   readonly ceph?: Believed<Ceph>
-  /** Of what is the same on every node: how old the newest reading is, and whether it is about now. */
+  /** The age and freshness of the newest reading of each cluster-wide section. */
   readonly sections: Readonly<Partial<Record<Section, SectionState>>>
-  /** Endpoints that gave no view. */
+  /** The endpoints that have not returned a view. */
   readonly unreached: Readonly<Record<string, ReadError>>
 }
 
@@ -56,28 +56,31 @@ export type NodeModel = {
   readonly name: string
   readonly nodeId?: number
   readonly ip?: string
-  /** By the believed view; undefined where there is none. */
+  /** Whether the node is online in the trusted view. Undefined if there is no trusted view. */
   readonly online?: boolean
-  /** What its own view is worth; `silent` where it has no endpoint, too. */
+  /** How far the node's own view can be trusted. It is also `silent` if the node has no endpoint. */
   readonly standing: Standing
-  /** It has an endpoint of its own that answered once. */
+  /** True if the node has its own endpoint and that endpoint has responded at least once. */
   readonly asked: boolean
   readonly viewAgeMs?: number
-  /** Whether its loss would cost quorum; undefined where that is not known, and for a node that is away. */
+  /** Whether losing the node would cost quorum. Undefined if this is unknown or the node is offline. */
   readonly costsQuorum?: boolean
-  /** As the HA manager sees it: online, maintenance, unknown, fence, gone. */
+  /** The node's state according to the HA manager: online, maintenance, unknown, fence or gone. */
   readonly haState?: string
   readonly lrm?: Lrm
-  /** A person wants it so; or its LRM is in maintenance while it is there, as on its way into a reboot. */
+  /**
+   * True if an operator requested maintenance, or the node is present and its LRM is in maintenance, as before a
+   * reboot.
+   */
   readonly inMaintenance: boolean
   /**
-   * Whether it is there by the word of others: of those with quorum, else of those that answer without it. Of a node
-   * that nobody else could see, whether it answers itself. Undefined where nobody knows.
+   * Whether other nodes see this one, preferring the views with quorum. If the cluster has no other node, whether it
+   * responds itself. Undefined if unknown.
    */
   readonly isThere?: boolean
-  /** By the last word of its LRM it is being stopped cleanly, or was. */
+  /** This is set if the last status of the node's LRM indicates a clean stop. */
   readonly stopping?: 'rebooting' | 'shut-down'
-  /** Only while it is online. */
+  /** The node's resource row, which is present only while the node is online. */
   readonly row?: NodeRow
   readonly own?: Believed<NodeStatus>
   readonly uptimeS?: number
@@ -87,10 +90,10 @@ export type NodeModel = {
   readonly rebootRequired?: boolean
   readonly certificates?: Believed<readonly Certificate[]>
   readonly services?: Believed<readonly ServiceState[]>
-  /** Its clock minus ours, seconds. */
+  /** The node's clock minus the watchdog's clock, in seconds. */
   readonly clockOffsetS?: number
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
-  /** Of each section of its own view, milliseconds. */
+  /** The age of each section of the node's own view, in milliseconds. */
   readonly ages: Readonly<Partial<Record<Section, number>>>
 }
 
@@ -104,14 +107,14 @@ export type GuestModel = {
   readonly tags: readonly string[]
   readonly lock?: string
   /**
-   * Undefined where nobody knows: its node is away, or its row comes from a node without quorum, whose rows of others
-   * say `running` long after they stopped.
+   * Undefined if the guest's node is offline or the row comes from a node without quorum. Such a node keeps reporting
+   * guests on other nodes as `running` long after they have stopped.
    */
   readonly running?: boolean
-  /** As it was last reported. */
+  /** The guest's resource row as it was last reported. */
   readonly row: GuestRow
   readonly ageMs: number
-  /** As HA has it: its state and what was asked of it; undefined where HA does not manage it. */
+  /** The guest's current and requested HA state. Undefined if HA does not manage it. */
   readonly ha?: { readonly state: string; readonly requestState?: string }
   readonly onboot?: boolean
   readonly ostype?: string
@@ -121,17 +124,17 @@ export type GuestModel = {
   readonly agent?: boolean
   readonly watchdog?: string
   readonly addresses: readonly string[]
-  /** Storages that it needs; undefined where they are not known. */
+  /** The storages that the guest needs. Undefined if they are unknown. */
   readonly needs?: readonly string[]
   readonly configAgeMs?: number
-  /** When it was made, in seconds of the clock of its node. */
+  /** The creation time in seconds, on the clock of the guest's node. */
   readonly createdS?: number
-  /** What runs on it now. */
+  /** The task that is currently running on the guest. */
   readonly task?: Task
   readonly lastBackup?: GuestBackup
-  /** The end of the last one that succeeded, seconds. */
+  /** The end time of the last successful backup, in seconds. */
   readonly lastGoodBackupS?: number
-  /** Whether a backup job that is enabled covers it. */
+  /** Whether an enabled backup job covers the guest. */
   readonly backedUp?: boolean
   readonly backupJob?: 'enabled' | 'disabled' | 'none'
 }
@@ -142,7 +145,7 @@ export type StorageModel = {
   readonly type: string
   readonly content: string
   readonly shared: boolean
-  /** Undefined where nobody knows, such as on a node that is away. */
+  /** Undefined if the state is unknown, for example because the node is offline. */
   readonly active?: boolean
   readonly usedBytes: number
   readonly totalBytes: number
@@ -151,7 +154,7 @@ export type StorageModel = {
 
 export type ReplicationModel = Replication & { readonly ageMs: number; readonly fresh: boolean }
 
-/** The last backup of a guest: `status` says why it failed. */
+/** The last backup of a guest. If it failed, `status` holds the reason. */
 export type GuestBackup = {
   readonly endS: number
   readonly node: string
@@ -159,5 +162,5 @@ export type GuestBackup = {
   readonly status: string
 }
 
-/** A backup job that ended before it came to all its guests, and nobody has made up for it since. */
+/** A backup job that ended before it reached all its guests, which have not all been backed up since. */
 export type BrokenBackup = { readonly node: string; readonly endS: number; readonly status: string }

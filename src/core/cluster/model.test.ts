@@ -21,15 +21,15 @@ const cutOff3 = { pve1: without3, pve2: without3, pve3: { sees: ['pve3'] } }
 const node = (spec: LabSpec, name: string) => model(spec).nodes.find((each) => each.name === name)
 const running = (spec: LabSpec) => model(spec).guests.map((each) => each.running)
 
-describe('rows that are stale', () => {
+describe('stale rows', () => {
   const guests = [guest(100, 'pve3')]
 
-  it('say running of a node that is away: nobody knows', () => {
+  it('the run state of a guest on an offline node is unknown', () => {
     expect(running({ specs: dead3, guests })).toEqual([undefined])
     expect(running({ specs: {}, guests })).toEqual([true])
   })
 
-  it('of a node without quorum are not heard while others have it', () => {
+  it('the rows of a node without quorum are ignored while other nodes have quorum', () => {
     const recovered = [guest(100, 'pve1')]
     const specs = {
       ...cutOff3,
@@ -38,14 +38,14 @@ describe('rows that are stale', () => {
     expect(model({ specs, guests: recovered }).guests).toMatchObject([{ node: 'pve1', running: true }])
   })
 
-  it('are shown, and trusted in nothing, where no node has quorum', () => {
+  it('stale rows are shown but not trusted if no node has quorum', () => {
     const alone = Object.fromEntries(['pve1', 'pve2', 'pve3'].map((name) => [name, { sees: [name] }]))
     const { trusted, guests: shown, storages } = model({ specs: alone, guests, storages: [storage('pve1', 'local')] })
     expect({ trusted, running: shown[0]?.running, active: storages[0]?.active }).toEqual({ trusted: false })
     expect(shown).toHaveLength(1)
   })
 
-  it('of an offline node that HA calls online are not believed', () => {
+  it('an offline node stays offline even if HA lists it as online', () => {
     expect(node({ specs: dead3 }, 'pve3')).toMatchObject({
       online: false,
       row: undefined,
@@ -56,7 +56,7 @@ describe('rows that are stale', () => {
 })
 
 describe('the model', () => {
-  it('merges what rows, settings and HA report about a guest', () => {
+  it('the model merges the row, configuration and HA state of a guest', () => {
     const ha = { services: [{ sid: 'vm:100', node: 'pve1', state: 'started', requestState: 'started' }] }
     const configs = {
       'qemu/100': config({
@@ -87,7 +87,7 @@ describe('the model', () => {
     })
   })
 
-  it('reports for each node what its loss costs, its clock, and the age of its words', () => {
+  it("the model has each node's quorum cost, clock offset and data age", () => {
     const specs = {
       ...dead3,
       pve2: { ...without3, view: { own: read(nodeStatus({ clockS: 103.5, clockOursS: 100 })) } },
@@ -102,7 +102,7 @@ describe('the model', () => {
     expect(node({ specs }, 'pve3')?.costsQuorum).toBeUndefined()
   })
 
-  it('takes a QDevice for lost that one node has lost', () => {
+  it('the QDevice counts as failed if one node has lost it', () => {
     const lost = { view: { qdevice: read({ state: 'failed' as const, words: 'Connect failed' }) } }
     const specs = { pve2: lost }
     expect(model({ specs, view: { qdevice: read({ state: 'connected', words: 'Connected' }) } }).qdevice).toMatchObject(
@@ -110,7 +110,7 @@ describe('the model', () => {
     )
   })
 
-  it('takes a node without a QDevice, while another has one, for a dead daemon', () => {
+  it('a node that reports no QDevice while another has one counts as having a dead daemon', () => {
     const one = { state: 'connected' as const, words: 'Connected', algorithm: 'Fifty-Fifty split', host: 'qnetd' }
     const dead = { pve2: { view: { qdevice: read({ state: 'none' as const, words: 'none' }, 1) } } }
     const result = model({ nodes: ['pve1', 'pve2'], specs: dead, view: { qdevice: read(one) } })
@@ -118,19 +118,19 @@ describe('the model', () => {
     expect(result.margin).toMatchObject({ qdevice: 'failed', expectedVotes: 3, presentVotes: 2, survivesFailures: 0 })
   })
 
-  it('takes a QDevice that was just removed for removed, although not every node was asked since', () => {
+  it('a QDevice that was just removed counts as removed, even before every node has been polled', () => {
     const since = (seconds: number) => ({ since: { qdevice: ago(seconds) } })
     const before = read({ state: 'connected' as const, words: 'Connected' }, 50)
     const after = { ...read({ state: 'none' as const, words: 'none' }, 3), ...since(3) }
     const specs = { pve2: { view: { qdevice: after } } }
     expect(model({ specs, view: { qdevice: before } }).qdevice?.value.state).toBe('none')
-    // Asked once more, and it still has one: the other's daemon is dead.
+    // The node still has a QDevice at the next poll, so the other node's daemon is dead.
     const still = read({ state: 'connected' as const, words: 'Connected' }, 1)
     const later = { pve2: { view: { qdevice: { ...after, ...since(63) } } } }
     expect(model({ specs: later, view: { qdevice: still } }).qdevice?.value.state).toBe('failed')
   })
 
-  it('takes the node’s own word on its storages, and the others’ where it reports none', () => {
+  it("a node's own storage report is preferred, with the cluster's rows as the fallback", () => {
     const own = {
       storage: 'nfs',
       type: 'nfs',
@@ -149,7 +149,7 @@ describe('the model', () => {
     ])
   })
 
-  it('says of each section how old it is', () => {
+  it('the model has the age of each section', () => {
     const { sections } = model({ view: { ceph: undefined, ha: undefined } })
     expect(sections.resources).toEqual({ node: 'pve1', ageMs: 5000, fresh: true })
     expect(sections.ha).toEqual({ fresh: false })
@@ -163,25 +163,25 @@ describe('a clean stop', () => {
   it.each([
     ['restart mode', 'rebooting'],
     ['shutdown mode', 'shut-down'],
-  ] as const)('is announced by the %s of its resource manager', (state, kind) => {
+  ] as const)('a clean stop is detected from the %s of the LRM', (state, kind) => {
     const before = going(state)
     expect(goneCleanly(before)).toEqual({})
     expect(goneCleanly(signs({ specs: dead3 }, before))).toEqual({ pve3: { kind, at: NOW } })
   })
 
-  it('is over once the node is back', () => {
+  it('a clean stop ends when the node is back', () => {
     const gone = signs({ specs: dead3 }, going('restart mode'))
     expect(signs({}, gone)).toEqual({})
   })
 
-  it('is no more than a guess where all guests are stopped, and forgotten where nothing comes of it', () => {
+  it('a stopall task suggests a reboot, and is forgotten if the node stays up', () => {
     const before = signs({ tasks: [task('stopall', 'pve3')] })
     expect(goneCleanly(signs({ specs: dead3 }, before))).toEqual({ pve3: { kind: 'rebooting', at: NOW } })
     const late = { ...NOW, monoMs: NOW.monoMs + 301_000, wallMs: NOW.wallMs + 301_000 }
     expect(signs({}, before, late)).toEqual({})
   })
 
-  it('is reported for one that is gone by what its LRM wrote last, however late that is seen', () => {
+  it('a clean stop of an offline node is detected from its last LRM mode, however late that is read', () => {
     const wrote = (mode: string, wanted: string[] = []) =>
       signs({ specs: dead3, ha: { lrms: [{ ...lrm('pve3', 'idle', true), mode }], maintenanceWanted: wanted } })
     expect(wrote('shutdown')).toEqual({ pve3: { kind: 'shut-down', at: NOW, gone: true } })
@@ -191,7 +191,7 @@ describe('a clean stop', () => {
     expect(wrote('active')).toEqual({})
   })
 
-  it('is the LRM’s word rather than a guess by a goodbye', () => {
+  it('the LRM mode takes precedence over a guess from a corosync leave message', () => {
     const sign: Record<string, CleanStop> = { pve3: { kind: 'rebooting', at: NOW } }
     const goodbye: typeof sign = { pve3: { kind: 'shut-down', at: NOW, isGuess: true } }
     expect(allStops(sign, goodbye)).toEqual(sign)
@@ -199,7 +199,7 @@ describe('a clean stop', () => {
     expect(allStops<CleanStop>(sign, { pve3: { kind: 'shut-down', at: NOW } }).pve3?.kind).toBe('shut-down')
   })
 
-  it('is not what a dead node was last known to do', () => {
+  it('the last known activity of a dead node does not count as a clean stop', () => {
     expect(signs({ specs: dead3, ha: { lrms: [lrm('pve3', 'restart mode', true)] } })).toEqual({})
     expect(signs({ specs: dead3, ha: { lrms: [lrm('pve3', 'restart mode')] } })).toEqual({})
   })
@@ -217,7 +217,7 @@ describe('schedules', () => {
     ['mon..fri 21:00', 604_800],
     ['sat', 604_800],
     ['something else', 86_400],
-  ])('%s', (schedule, seconds) => {
+  ])('the schedule %s has the expected interval', (schedule, seconds) => {
     expect(intervalS(schedule)).toBe(seconds)
   })
 })
@@ -243,7 +243,7 @@ describe('the recorded cluster', () => {
     return { cluster: 'home', ownName: 'lab', views: { pve1: view }, unreached: {} }
   }
 
-  it('has a margin of two with its QDevice, and each guest where it runs', () => {
+  it('the recorded cluster has a margin of two with its QDevice, and each guest is on its node', () => {
     const result = judgeCluster(recorded('healthy'), NOW)
     expect(result.margin).toMatchObject({ expectedVotes: 5, neededVotes: 3, presentVotes: 5, survivesFailures: 2 })
     expect(result.guests.map(({ id, node: where, running: runs, ha }) => [id, where, runs, ha?.state])).toEqual([
@@ -254,7 +254,7 @@ describe('the recorded cluster', () => {
     ])
   })
 
-  it('without a node has a smaller margin, and that node is away although HA calls it online', () => {
+  it('the recorded cluster has a smaller margin without one node, which is offline although HA lists it as online', () => {
     const result = judgeCluster(recorded('nodedown'), NOW)
     expect(result.margin).toMatchObject({ presentVotes: 4, survivesFailures: 1 })
     expect(result.nodes.map(({ name, online }) => [name, online])).toEqual([

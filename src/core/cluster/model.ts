@@ -14,7 +14,7 @@ import { tasksOf } from './tasks.ts'
 import type { ClusterViews, HaStatus, Section } from './types.ts'
 import { SECTIONS } from './types.ts'
 
-/** The views of one cluster, compared and merged: what faces, metrics, alerts and guards go by. */
+/** Compares and merges the views of one cluster into the model that the UI, metrics, alerts and guards use. */
 export function judgeCluster(views: ClusterViews, now: At, pollMs = USUAL_POLL_MS): ClusterModel {
   const agreement = agree(views, now, pollMs)
   const asked: Asked = { views, agreement, now, pollMs }
@@ -67,7 +67,7 @@ function qdevicesOf(asked: Asked, isOnline: (node: string) => boolean): readonly
     .filter(({ fresh }) => fresh)
 }
 
-/** Of those that answer now: of one with quorum, else of one without, whose cluster file system stands still. */
+/** Returns the HA status from a responding node. It prefers one with quorum, because the others have frozen data. */
 function lastHaOf(asked: Asked): HaStatus | undefined {
   const reported = (wanted: Standing) =>
     Object.values(asked.views.views)
@@ -78,13 +78,15 @@ function lastHaOf(asked: Asked): HaStatus | undefined {
   return (reported('fresh') ?? reported('no-quorum'))?.value
 }
 
-/** Where no node has quorum, what was last reported is shown, and said to be no more than that. */
+/** Returns the newest reading from any node. It is shown as the last known value when no node has quorum. */
 function lastResort<F extends Field>(asked: Asked, field: F): Believed<Value<F>> | undefined {
   const reported = Object.values(asked.views.views).flatMap((view) => believeOf(asked, view, field) ?? [])
   return reported.sort((a, b) => a.ageMs - b.ageMs)[0]
 }
 
-/** Each node reports the jobs whose source it is; after a migration another one does, and the newest word counts. */
+/**
+ * Merges the replication jobs. Only the source node reports a job, and that changes on migration, so the newest wins.
+ */
 function replicationOf(asked: Asked): readonly ReplicationModel[] {
   const jobs = new Map<string, ReplicationModel>()
   for (const view of Object.values(asked.views.views)) {

@@ -5,14 +5,14 @@ import { parseLine } from '../reboots/journal-line.ts'
 const PACKAGE = 'proxmox-watchdog-node'
 const MAX_MESSAGE_LENGTH = 500
 
-/** How the alarms of deploy/node/lib/ begin. Nodes may have an older package, so these words must keep working. */
+/** The prefixes of the alarms from deploy/node/lib/. Nodes may run an older package, so these must keep working. */
 const ALARMS: readonly (readonly [string, EventCode])[] = [
   ['boot gate: gave up ', 'boot-gate-timed-out'],
   ['network rescue: failed to ', 'network-rescue-failed'],
   ['network rescue: restored ', 'network-rescued'],
 ]
 
-/** What the package on a node reports in these journal lines: the newest of each kind, in their order. */
+/** Extracts the node package's reports from journal lines. Returns the newest of each kind, in journal order. */
 export function nodeReports(node: string, lines: readonly string[]): { code: EventCode; sentence: string }[] {
   const newest = new Map<EventCode, string>()
   for (const text of lines) {

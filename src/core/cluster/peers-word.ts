@@ -6,10 +6,13 @@ import type { ClusterModel } from './model-types.ts'
 import { memberPoint, WATCHED } from './since.ts'
 import type { ClusterViews, NodeView } from './types.ts'
 
-/** One that was away for so long when quorum was lost is not on its way back just then. */
+/** A node that had been offline this long when quorum was lost is assumed not to have returned at that moment. */
 const LONG_AWAY_MS = 600_000
 
-/** What the other nodes say of `node`. `hostOf` gives our name of a node, `stopped` those that were shut down cleanly. */
+/**
+ * Summarizes what the other nodes report about `node`. `hostOf` maps a node to its configured host, and `stopped`
+ * reports whether a node was shut down cleanly.
+ */
 export function wordOn(
   node: string,
   model: ClusterModel,
@@ -32,8 +35,9 @@ export function wordOn(
 }
 
 /**
- * Those that answer have no quorum. That is honest as long as nobody else can have it: then whoever is missing has lost
- * it, too, and only somebody's return brings it back. If the rest could, these may be the ones that are cut off.
+ * Collects the votes outside the responding nodes, none of which has quorum. If those votes cannot form a quorum
+ * either, the whole cluster has lost it until a node returns. If they can, the responding nodes may be the isolated
+ * side.
  */
 function elsewhere(
   node: string,
@@ -45,15 +49,15 @@ function elsewhere(
 ): Elsewhere | undefined {
   const all = Object.values(views)
   const witnesses = heard.flatMap((view) => views[view.node] ?? [])
-  // Before these are read nobody knows who votes.
+  // The voters are unknown until these sections have been read.
   if (!all.some((view) => isRead(view, 'votes')) || !witnesses.every((view) => isRead(view, 'qdevice')))
     return undefined
-  // Both stand in corosync.conf: without quorum it is as good as with it.
+  // Both values come from corosync.conf, so they are valid even without quorum.
   const votes = all.flatMap((view) => view.votes ?? []).toSorted((a, b) => elapsedMs(a.at, b.at))[0]?.value ?? []
   const device = all.flatMap(({ qdevice }) => qdevice?.value ?? []).find(({ state }) => state !== 'none')
   const names = new Set([...nodes.map(({ name }) => name), ...votes.map((each) => each.node)])
   const { neededVotes, votesOf, qdeviceVotes } = expectedVotes([...names], votes, device)
-  // Whoever does not even see a node that answers us says little of one that does not.
+  // A node counts as present only if all responding nodes see it. Otherwise it may be on the other side.
   const isThere = (name: string) => heard.every(({ node: own, sees }) => own === name || sees.includes(name))
   const isOff = (name: string) => stopped(name) || witnesses.some((view) => wasLongAway(view, name))
   const missing = [...names].filter((name) => name === node || !isThere(name))
@@ -67,14 +71,14 @@ function elsewhere(
     else if (!wasOff) others[name] = votesOf(name)
     if (host !== undefined && wasOff) awayBefore.push(host)
   }
-  // It votes for nobody where everybody had lost it when they last spoke.
+  // The QDevice gives no votes if every relevant node last reported that it had lost the connection.
   const rest = missing.filter((name) => name === node || !isOff(name))
   const isLost = [...witnesses, ...rest.map((name) => views[name])].every(hasNoQdevice)
   if (device !== undefined && !isLost) others['the QDevice'] = qdeviceVotes
   return { neededVotes, hosts, awayBefore, others }
 }
 
-/** A version that does not support it counts as read. */
+/** Reports whether a section has been read. A section that the Proxmox version does not support counts as read. */
 function isRead(view: NodeView, section: 'votes' | 'qdevice'): boolean {
   return view[section] !== undefined || view.errors[section]?.code === 'not-supported'
 }
@@ -83,7 +87,7 @@ function hasNoQdevice(view: NodeView | undefined): boolean {
   return view?.qdevice !== undefined && ['none', 'failed'].includes(view.qdevice.value.state)
 }
 
-/** By a witness that has watched it being away long before it lost quorum itself. */
+/** Reports whether this view saw the node offline long before it lost quorum itself. */
 function wasLongAway({ status }: NodeView, name: string): boolean {
   const lostAt = status?.since?.quorum
   const awayAt = status?.since?.[memberPoint(name)] ?? status?.since?.[WATCHED]

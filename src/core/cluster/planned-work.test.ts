@@ -16,7 +16,7 @@ test('a QDevice daemon that is stopped on one node of three takes no votes from 
   const judged = model(STOPPED_ON_PVE2)
   expect(reportedMargin(judged)).toMatchObject({ presentVotes: 5, missingVotes: 0, survivesFailures: 1 })
   expect(held(findingsIn(STOPPED_ON_PVE2))).toEqual(['PveQDeviceDown home'])
-  // pve2 itself would lose quorum with the next node, so nothing may be taken down on purpose.
+  // pve2 itself would lose quorum with the next failure, so no node may be taken down on purpose.
   expect(judged.margin).toMatchObject({ qdevice: 'failed', losingCosts: { pve1: true } })
 })
 
@@ -51,6 +51,6 @@ test('a sign of a reboot ends when the LRM leaves maintenance on a node that nev
   expect(watchStops(before, model({ ha: haWith('active', []) }))).toEqual({})
 })
 
-test('a bulk migration must not be cut', () => {
+test('a bulk migration blocks power cuts', () => {
   expect(uncutTasks(model({ tasks: [task('bulk-migrate', 'pve1')] })).pve1).toMatch(/a migration of several guests/)
 })

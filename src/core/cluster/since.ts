@@ -2,7 +2,7 @@ import type { QDevice } from '../state/features/update-observation.ts'
 import { type At, elapsedMs } from '../time.ts'
 import type { ClusterStatus, HaStatus, Read, Section } from './types.ts'
 
-/** What a section says that other nodes may contradict, by what it is about. */
+/** Extracts, for each section, the named facts on which nodes can contradict each other. */
 const POINTS: Readonly<Partial<Record<Section, (value: never) => Readonly<Record<string, unknown>>>>> = {
   status: ({ quorate, configVersion, members }: ClusterStatus) => ({
     quorum: quorate,
@@ -18,14 +18,16 @@ export function maintenancePoint(node: string): string {
   return `maintenance ${node}`
 }
 
-/** Since when it was read at all. */
+/** The key under which the time of the first reading is stored. */
 export const WATCHED = 'watched'
 
 export function memberPoint(node: string): string {
   return `member ${node}`
 }
 
-/** The reading after `before`, with since when it has said the same of each point. Nothing is known of before the first. */
+/**
+ * Annotates a new reading with the time since which each fact has had its value, using the previous reading `before`.
+ */
 export function readAgain<T>(section: Section, before: Read<T> | undefined, read: Read<T>): Read<T> {
   const pointsOf = POINTS[section] as ((value: T) => Readonly<Record<string, unknown>>) | undefined
   if (pointsOf === undefined) return read
@@ -38,14 +40,14 @@ export function readAgain<T>(section: Section, before: Read<T> | undefined, read
   return { ...read, since: { [WATCHED]: before.since?.[WATCHED] ?? before.at, ...Object.fromEntries(since) } }
 }
 
-/** So far apart nodes may notice the same change, and report it. */
+/** Nodes may notice and report the same change up to this far apart. */
 const SETTLE_MS = 5_000
 
 type Dated = Pick<Read<unknown>, 'at' | 'since'>
 
 /**
- * Whether two nodes that differ on a point have done so at one time. Each is asked in its own turn: after a change the
- * one that was asked before it still says what was so then, and that contradicts nobody.
+ * Reports whether two nodes held their different values for a fact at the same time. Nodes are polled at different
+ * times, so a reading from before a change does not contradict one from after it.
  */
 export function saidAtOnce(a: Dated, b: Dated, point: string): boolean {
   const until = elapsedMs(a.at, b.at) < 0 ? b.at : a.at

@@ -2,8 +2,8 @@ import { type Asked, believe, believeOf } from './believed.ts'
 import type { Task } from './types.ts'
 
 /**
- * All tasks that are known, newest first. What a node that is away was last known to run says nothing: its tasks are
- * left out unless it says itself, lately, that they run.
+ * Returns all known tasks, newest first. Running tasks of an offline node are omitted as outdated, unless the node
+ * itself reported them recently.
  */
 export function tasksOf(asked: Asked, isOnline: (node: string) => boolean): readonly Task[] {
   const byId = new Map<string, Task>()
@@ -15,7 +15,7 @@ export function tasksOf(asked: Asked, isOnline: (node: string) => boolean): read
     if (reading?.fresh !== true) continue
     for (const task of reading.value) {
       const known = byId.get(task.upid)
-      // Whoever runs it knows best, except that what has ended once does not run again.
+      // The node that runs a task is authoritative, but a finished task never becomes running again.
       const isNews = task.node === view.node && known?.endS === undefined
       if (isNews || (known?.log === 'unread' && task.endS !== undefined && task.log !== 'unread'))
         byId.set(task.upid, task)
@@ -32,7 +32,7 @@ export function endedOk({ status = '' }: Task): boolean {
   return status === 'OK' || status.startsWith('WARNINGS')
 }
 
-/** Tasks during which many guests come and go (PVE/API2/Nodes.pm and PVE/API2/Cluster/BulkAction/Guest.pm). */
+/** The tasks that start, stop or move many guests (PVE/API2/Nodes.pm and PVE/API2/Cluster/BulkAction/Guest.pm). */
 export const OF_MANY_GUESTS: ReadonlySet<string> = new Set([
   'startall',
   'stopall',
@@ -44,7 +44,9 @@ export const OF_MANY_GUESTS: ReadonlySet<string> = new Set([
   'bulk-suspend',
 ])
 
-/** The running task that explains what a guest is doing; with `vzdump` of several guests any of the node may be next. */
+/**
+ * Returns the running task that affects a guest. A bulk task or a multi-guest `vzdump` affects all guests on its node.
+ */
 export function taskOnGuest(running: readonly Task[], vmid: number, node: string): Task | undefined {
   const own = running.find((task) => isAbout(task, vmid))
   if (own !== undefined) return own
@@ -53,7 +55,7 @@ export function taskOnGuest(running: readonly Task[], vmid: number, node: string
   )
 }
 
-/** HA's own tasks are about `vm:100`. */
+/** Reports whether a task is about a guest. HA tasks use IDs such as `vm:100`. */
 export function isAbout({ id }: Task, vmid: number): boolean {
   return id === String(vmid) || id === `vm:${vmid}` || id === `ct:${vmid}`
 }

@@ -1,15 +1,17 @@
 import type { QDevice } from '../state/features/update-observation.ts'
 import type { At } from '../time.ts'
 
-/** Something that was read, and when. `At` is ours: the time of the answer. */
+/** A value and the time, on the watchdog's clock, at which the response arrived. */
 export type Read<T> = {
   readonly at: At
   readonly value: T
-  /** Since when it has said the same, by what of it; since.ts has the points. Missing: for as long as it was watched. */
+  /**
+   * The time of the last change of each fact defined in since.ts. A missing entry means that no change was observed.
+   */
   readonly since?: Readonly<Record<string, At>>
 }
 
-/** Why something could not be read. Stable codes; also metric labels. */
+/** The reasons why an API request can fail. These codes are stable and are used as metric labels. */
 export const API_FAILURES = [
   'unreachable',
   'timeout',
@@ -33,7 +35,7 @@ export type ApiFailure = (typeof API_FAILURES)[number]
 
 export type ReadError = { readonly at: At; readonly code: ApiFailure; readonly sentence: string }
 
-/** The parts that are polled, each with an age and an error of its own. One that fails spoils no other. */
+/** The sections that are polled. Each has its own age and error, so one failure does not affect the others. */
 export const SECTIONS = [
   'version',
   'status',
@@ -54,9 +56,9 @@ export const SECTIONS = [
 ] as const
 export type Section = (typeof SECTIONS)[number]
 
-/** One node's own point of view, asked at its own endpoint. */
+/** One node's view of the cluster, read from its own endpoint. */
 export type NodeView = {
-  /** The node that was asked, by the name that it has in the cluster. */
+  /** The name of the polled node within the cluster. */
   readonly node: string
   readonly endpoint: string
   readonly version?: Read<ApiVersion>
@@ -68,33 +70,33 @@ export type NodeView = {
   readonly tasks?: Read<readonly Task[]>
   readonly backups?: Read<Backups>
   readonly replication?: Read<readonly Replication[]>
-  /** What only this node can say of itself. */
+  /** The status of the node itself, which no other node reports. */
   readonly own?: Read<NodeStatus>
   readonly storage?: Read<readonly StorageStatus[]>
   readonly services?: Read<readonly ServiceState[]>
   readonly updates?: Read<Updates>
   readonly certificates?: Read<readonly Certificate[]>
-  /** Settings of the guests on it, by `qemu/100`. */
+  /** The configurations of the guests on this node, keyed by IDs such as `qemu/100`. */
   readonly guests?: Read<Readonly<Record<string, GuestConfig>>>
   readonly ceph?: Read<Ceph>
   readonly errors: Readonly<Partial<Record<Section, ReadError>>>
 }
 
-/** Everything that is known of one Proxmox cluster: the views side by side, never mixed before they were compared. */
+/** The views of all nodes of one Proxmox cluster. They are kept separate so that they can be compared. */
 export type ClusterViews = {
-  /** Our name for it, as hosts carry it in the configuration. */
+  /** The name of the cluster in the watchdog's configuration. */
   readonly cluster: string
-  /** Its own name, once any view reported it. */
+  /** The name of the cluster in Proxmox, once a view has reported it. */
   readonly ownName?: string
   readonly views: Readonly<Record<string, NodeView>>
-  /** Endpoints that gave no view yet, with why. */
+  /** The endpoints that have not returned a view yet, with their errors. */
   readonly unreached: Readonly<Record<string, ReadError>>
 }
 
 export type ApiVersion = { readonly version: string; readonly release: string; readonly repoId: string }
 
 export type ClusterStatus = {
-  /** Missing on a single node that is in no cluster. */
+  /** Undefined for a standalone node. */
   readonly name?: string
   readonly quorate: boolean
   readonly configVersion?: number
@@ -113,31 +115,36 @@ export type NodeVotes = { readonly node: string; readonly nodeId: number; readon
 export type HaStatus = {
   readonly quorate: boolean
   readonly master?: { readonly node: string; readonly timestampS: number }
-  /** From pve-ha-manager 5.1.3 on (Proxmox VE 9.2, 9.1 with updates), which can be disarmed; `unknown` before. */
+  /**
+   * HA can be disarmed since pve-ha-manager 5.1.3 (Proxmox VE 9.2, or an updated 9.1). Older versions give `unknown`.
+   */
   readonly armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'
   readonly resourceMode?: string
   readonly lrms: readonly Lrm[]
   readonly services: readonly HaService[]
-  /** As the manager sees the nodes: online, maintenance, unknown, fence, gone. */
+  /** The state of each node according to the manager: online, maintenance, unknown, fence or gone. */
   readonly nodeStates: Readonly<Record<string, string>>
-  /** Nodes that a person has put into maintenance; missing where the manager's own words could not be read. */
+  /** The nodes that an operator has put into maintenance. Undefined if the manager status could not be read. */
   readonly maintenanceWanted?: readonly string[]
 }
 export type Lrm = {
   readonly node: string
   readonly timestampS: number
-  /** active, idle, maintenance, wait_for_agent_lock, lost_agent_lock ... as reported. */
+  /** The state as reported, such as active, idle, maintenance, wait_for_agent_lock or lost_agent_lock. */
   readonly state: string
-  /** `old timestamp - dead?` was said of it. */
+  /** True if Proxmox marks the LRM with `old timestamp - dead?`. */
   readonly dead: boolean
-  /** Whether it holds the watchdog of its node: `active` resets the node a minute after quorum is lost. */
+  /** Whether the LRM holds the node's watchdog. If it is `active`, the node resets a minute after it loses quorum. */
   readonly watchdog: 'active' | 'standby' | 'unknown'
   readonly words: string
-  /** What it was there for when it last wrote: active, restart, shutdown, maintenance, disarm. Stands until it runs again. */
+  /**
+   * The mode that the LRM last wrote: active, restart, shutdown, maintenance or disarm. It persists until the next
+   * start.
+   */
   readonly mode?: string
 }
 export type HaService = {
-  /** `vm:100`. */
+  /** The service ID, such as `vm:100`. */
   readonly sid: string
   readonly node: string
   readonly state: string
@@ -150,7 +157,7 @@ export type Resources = {
   readonly storages: readonly StorageRow[]
 }
 export type GuestRow = {
-  /** `qemu/100`, `lxc/101`. */
+  /** The guest ID, such as `qemu/100` or `lxc/101`. */
   readonly id: string
   readonly vmid: number
   readonly type: 'qemu' | 'lxc'
@@ -188,7 +195,7 @@ export type NodeRow = {
   readonly level: string
 }
 export type StorageRow = {
-  /** `storage/pve1/local`. */
+  /** The storage ID, such as `storage/pve1/local`. */
   readonly id: string
   readonly node: string
   readonly storage: string
@@ -204,28 +211,28 @@ export type Task = {
   readonly upid: string
   readonly node: string
   readonly type: string
-  /** The guest or what else it is about. */
+  /** The ID of the guest or other object that the task is about. */
   readonly id: string
   readonly user: string
   readonly startS: number
   readonly endS?: number
-  /** `OK`, `WARNINGS: n` or the error; missing while it runs. */
+  /** `OK`, `WARNINGS: n` or an error message. Undefined while the task is running. */
   readonly status?: string
-  /** Only of tasks that are about several guests, or failed: `unread` until it was asked for. */
+  /** The parsed log, which is `unread` until it is fetched. Only failed and multi-guest tasks have one. */
   readonly log?: TaskLog | 'unread'
-  /** Remembered: the node no longer lists it. */
+  /** True if the task was seen earlier but the node no longer lists it. */
   readonly past?: true
 }
 
-/** What the log of a task reports about guests. */
+/** The per-guest results in the log of a task. */
 export type TaskLog = {
-  /** False where it could not be read, or not to its end. */
+  /** False if the log could not be read completely. */
   readonly whole: boolean
-  /** What came of each guest that it names, by number. */
+  /** The outcome for each guest that the log names, by VMID. */
   readonly guests: Readonly<Record<string, { readonly ok: boolean; readonly why?: string }>>
-  /** Guests of the node that a backup job was asked to back up and did not come to; missing where it names none. */
+  /** The guests on the node that a backup job listed but never reached. Undefined if the job lists no guests. */
   readonly unreached?: readonly string[]
-  /** How it ended, by its last line. */
+  /** The final status, taken from the last line of the log. */
   readonly end?: string
 }
 
@@ -235,13 +242,16 @@ export type Backups = {
     readonly enabled: boolean
     readonly schedule?: string
     readonly nextRunS?: number
-    /** Which guests it covers: these; without them all but `exclude`. Only those of the pool or the node, where one is given. */
+    /**
+     * The guests that the job covers. If undefined, it covers all except `exclude`. `pool` and `node` restrict it
+     * further.
+     */
     readonly vmids?: readonly number[]
     readonly exclude?: readonly number[]
     readonly pool?: string
     readonly node?: string
   }[]
-  /** Guests in no job, not even in one that is disabled. */
+  /** The guests that are in no backup job, not even a disabled one. */
   readonly notBackedUp: readonly { readonly id: string; readonly vmid: number; readonly name: string }[]
 }
 
@@ -258,7 +268,7 @@ export type Replication = {
   readonly durationS: number
   readonly error?: string
   readonly schedule?: string
-  /** Why it does not run, on purpose: somebody disabled it, or it is on its way out. */
+  /** This is set if the job is intentionally not running. */
   readonly idle?: 'disabled' | 'being removed'
 }
 
@@ -274,7 +284,10 @@ export type NodeStatus = {
   readonly memoryMaxBytes: number
   readonly rootUsedBytes: number
   readonly rootTotalBytes: number
-  /** Its own clock when it answered, seconds; and ours in the middle of the call. For the skew. */
+  /**
+   * The node's clock in its response, and the watchdog's clock midway through the request, in seconds. They give the
+   * skew.
+   */
   readonly clockS?: number
   readonly clockOursS?: number
 }
@@ -298,10 +311,10 @@ export type Updates = {
     readonly to: string
     readonly origin?: string
   }[]
-  /** The list could not be read, which needs Sys.Modify: `pending` is empty and says nothing. */
+  /** True if the list could not be read, which requires Sys.Modify. `pending` is then empty and meaningless. */
   readonly pendingUnknown?: boolean
   readonly runningKernel?: string
-  /** The newest kernel that is installed; minding a pin is the caller's. */
+  /** The newest installed kernel. The caller must account for a pinned kernel. */
   readonly newestKernel?: string
 }
 
@@ -314,26 +327,26 @@ export type Certificate = {
 
 export type GuestConfig = {
   readonly onboot: boolean
-  /** Such as `alpine` for a container, or `win11` for a VM. */
+  /** The OS type, such as `alpine` for a container or `win11` for a VM. */
   readonly ostype?: string
   readonly order?: number
   readonly upS?: number
   readonly downS?: number
   readonly agent: boolean
   readonly lock?: string
-  /** `model=i6300esb,action=reset`. */
+  /** The watchdog setting, such as `model=i6300esb,action=reset`. */
   readonly watchdog?: string
-  /** The storages of its disks, where they were read. */
+  /** The storages that hold the guest's disks, if they were read. */
   readonly storages?: readonly string[]
-  /** Addresses that its configuration or its agent reported. */
+  /** The addresses from the guest's configuration or agent. */
   readonly addresses: readonly string[]
-  /** When it was made, as far as that is written down: not for containers. */
+  /** The creation time in seconds. Proxmox does not record it for containers. */
   readonly createdS?: number
 }
 
 export type Ceph = {
   readonly health: 'HEALTH_OK' | 'HEALTH_WARN' | 'HEALTH_ERR' | 'unknown'
   readonly checks: readonly string[]
-  /** Names of the checks that somebody has muted, if any. */
+  /** The names of the muted health checks, if any. */
   readonly muted?: readonly string[]
 }

@@ -4,9 +4,9 @@ import { isRunning } from './tasks.ts'
 import type { Task } from './types.ts'
 
 /**
- * Tasks that leave something half done when their node loses its power. Names are those of Proxmox' own workers. Not
- * here: a refresh of package lists, and starts and stops of guests, which are begun again. Replication runs without a
- * task, and an upgrade in the web interface is a console like any other (`vncshell`): these cannot be seen here.
+ * The Proxmox task types that leave work half done if their node loses power. Package list refreshes and guest starts
+ * and stops are omitted, because they can be repeated. Two cases cannot be detected: replication runs without a task,
+ * and an upgrade from the web interface looks like any other console (`vncshell`).
  */
 const MUST_NOT_BE_CUT: Readonly<Record<string, string>> = {
   vzdump: 'a backup',
@@ -43,7 +43,7 @@ const MUST_NOT_BE_CUT: Readonly<Record<string, string>> = {
   dircreate: 'the creation of a storage',
 }
 
-/** For each node on which such a task runs, a sentence. A node that is away and says nothing itself is not in it. */
+/** Describes the uninterruptible tasks on each node. Offline nodes that do not respond are not included. */
 export function uncutTasks({ tasks }: Pick<ClusterModel, 'tasks'>): Readonly<Record<string, string>> {
   const byNode = new Map<string, Task[]>()
   for (const task of tasks) {

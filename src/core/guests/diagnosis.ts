@@ -16,13 +16,13 @@ export type WatchdogFacts = {
   readonly sample: VmSample
   readonly boot?: GuestBoot
   readonly inspection?: GuestInspection
-  /** Why `boot` or `inspection` is missing. */
+  /** The reason why `boot` or `inspection` is missing. */
   readonly trouble?: string
 }
 
 export type Diagnosis = { readonly verdict: WatchdogVerdict; readonly sentence: string }
 
-/** Whether the watchdog would expire if the guest hung now. */
+/** Determines whether the watchdog would expire if the guest hung now. */
 export function diagnose(facts: WatchdogFacts): Diagnosis {
   const { settings, sample, boot, trouble = '' } = facts
   if (sample.state === 'watchdog') return { verdict: 'paused', sentence: pausedAdvice(sample.vmid) }
@@ -69,7 +69,7 @@ export function isSameDevice(a: WatchdogDevice | undefined, b: WatchdogDevice | 
   return a?.model === b?.model && a?.action === b?.action
 }
 
-/** When a pending change takes effect, and what that costs. Undefined if nothing is pending. */
+/** Explains when a pending change takes effect and what downtime it causes. Returns undefined if nothing is pending. */
 export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSettings): string | undefined {
   if (isSameDevice(current, next)) return undefined
   return (
@@ -79,7 +79,7 @@ export function restartAdvice(guest: GuestModel, { current, next }: WatchdogSett
   )
 }
 
-/** Why a VM must not be hung on purpose. */
+/** Returns the reason why a VM must not be hung on purpose to test its watchdog, if there is one. */
 export function whyNotTest(facts: WatchdogFacts): string | undefined {
   const { verdict, sentence } = diagnose(facts)
   if (verdict !== 'fed') return sentence

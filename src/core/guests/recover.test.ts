@@ -52,15 +52,15 @@ test.each<[string, string, LabSpec]>([
   ['no node has quorum', 'cluster-unknown', { specs: allAlone }],
   ['all views are old', 'cluster-unknown', { specs: allOld }],
   ['the tasks are unknown', 'cluster-unknown', { view: { tasks: undefined } }],
-])('a hung VM where %s: %s', (_, decision, spec) => {
+])('the decision for a hung VM when %s is %s', (_, decision, spec) => {
   expect(decided(spec)).toBe(decision)
 })
 
-test('a hang takes both its time and three missed pings', () => {
+test('a VM counts as hung only after both the configured time and three missed pings', () => {
   expect([decided({}, still(299, 9)), decided({}, still(900, 2))]).toEqual(['nothing', 'nothing'])
 })
 
-test('a VM on another node that stopped at the same time counts before it was asked, and an idle one does not', () => {
+test('a VM on another node that stalled at the same time counts as hung before it is pinged, but an idle one does not', () => {
   expect([decided({}, undefined, still(270, 0)), decided({}, undefined, still(90, 0))]).toEqual([
     'several-hang',
     'reset',

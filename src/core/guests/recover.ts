@@ -17,10 +17,10 @@ const OPT_OUT_TAGS = ['no-recover', 'maintenance']
 export type RecoveryScene = {
   readonly guest: GuestModel
   readonly model: ClusterModel
-  /** Of all VMs of the cluster, by ID. */
+  /** The tracking state of all VMs in the cluster, by ID. */
   readonly tracks: ReadonlyMap<string, GuestTrack>
   readonly policy: GuestRecoveryPolicy
-  /** From `siteHold`. */
+  /** The hold that applies to the whole site, as returned by `siteHold`. */
   readonly site: Hold | undefined
   readonly now: At
 }
@@ -28,7 +28,7 @@ export type RecoveryScene = {
 export type RecoveryDecision =
   | { readonly do: 'nothing'; readonly track: GuestTrack }
   | { readonly do: 'hold'; readonly track: GuestTrack; readonly hold: Hold }
-  /** `track` has the reset charged to its budget, and must be stored before the reset is sent. */
+  /** `track` already counts the reset against the budget, and must be stored before the reset is sent. */
   | { readonly do: 'reset'; readonly track: GuestTrack }
 
 export function isExcluded({ tags }: GuestModel): boolean {
@@ -48,7 +48,7 @@ export function decideRecovery(scene: RecoveryScene): RecoveryDecision {
   return hold === undefined ? { do: 'reset', track: charged(track, now) } : { do: 'hold', track, hold }
 }
 
-/** What outside a VM could make it stand still, or keep it from booting again. */
+/** Returns an external condition that could explain why a VM is stalled, or could keep it from booting again. */
 export function outsideHold(guest: GuestModel, model: ClusterModel, lock = guest.lock): Hold | undefined {
   if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
     return {
@@ -77,7 +77,10 @@ function storageTroubleOf({ node, needs = [] }: GuestModel, { storages, ceph }: 
   return ceph === undefined ? undefined : cephTrouble(ceph.value)
 }
 
-/** Another VM counts from its first missed ping, and without one if it has been waiting for its turn all this time. */
+/**
+ * Blocks a reset if other VMs hang too. A VM counts once it misses a ping, or if it has been idle about as long as this
+ * one without being pinged yet.
+ */
 function severalHang({ guest, model, tracks, policy, now }: RecoveryScene): Hold | undefined {
   const ownMs = Math.max(policy.afterMs, stillMs(tracks.get(guest.id) ?? NEW_TRACK, now))
   const others = model.guests.filter(({ id, running }) => {
@@ -129,7 +132,10 @@ export function hasSpentBudget({ record }: GuestTrack, now: At): boolean {
   return record.resets.some((at) => elapsedMs(at, now) < DAY_MS)
 }
 
-/** Why the state of the watchdog keeps a hung VM from being reset. Dry-run comes last: it says that nothing else holds. */
+/**
+ * Returns the state of the watchdog that blocks resetting a hung VM. Dry-run is returned last, because it implies that
+ * nothing else blocks the reset.
+ */
 export function siteHold(state: State, target: Target, now: At): Hold | undefined {
   const [hold] = holdsOn(state, 'guest-recovery', target, now)
   if (hold !== undefined && hold.code !== 'dry-run') return hold

@@ -13,12 +13,14 @@ import type {
 } from '../state/features/guests.ts'
 import { type At, elapsedMs } from '../time.ts'
 
-/** A track after new evidence. `witness` is set if that showed an expiry which had not been counted. */
+/**
+ * The tracking state after new evidence. `witness` is set if the evidence revealed an expiry that was not yet counted.
+ */
 export type Noticed = GuestTrack & { readonly witness?: Witness }
 
 /** How long the journal and the agent get to explain a restart before it counts as a probable reset. */
 export const SETTLE_MS = 180_000
-/** How late the journal may show an expiry that another witness has reported. */
+/** The maximum delay with which the journal may show an expiry that another source has already reported. */
 const JOURNAL_LAG_MS = 3_600_000
 const MAX_LINES = 20
 
@@ -43,10 +45,10 @@ export function takeQemuEvent({ record, signs }: GuestTrack, { event, line }: Qe
   return { record: { ...noted, last: { ...record.last, unlogged: unlogged - 1 } }, signs }
 }
 
-/** Nothing is compared across QEMU processes: a VM that was restored, rolled back or migrated was not reset. */
+/** Resets the tracking state when the QEMU process changes, because a restore, rollback or migration is not a reset. */
 export function followProcess(track: GuestTrack, sample: VmSample): GuestTrack {
   const { record, signs } = track
-  // After a reboot of the node the pid may well be the same.
+  // Also compare the uptime, because the PID may be the same after the node reboots.
   if (record.run.process === sample.process && sample.uptimeS >= (signs.sample?.uptimeS ?? 0)) return track
   return { record: { ...record, run: { process: sample.process } }, signs: {} }
 }
@@ -60,7 +62,9 @@ export function takeRunState(track: GuestTrack, { state }: VmSample, now: At): N
   return paused ? witnessed(changed, 'status', now) : changed
 }
 
-/** The counter keeps its last value while the guest hangs, and starts over once the new kernel reports. */
+/**
+ * Detects a restart from the page fault counter, which freezes while the guest hangs and restarts with the new kernel.
+ */
 export function takeFaults(track: GuestTrack, { faults }: VmSample, now: At): GuestTrack {
   const before = track.signs.faults
   if (faults === undefined || faults === before?.count) return track
@@ -71,9 +75,11 @@ export function takeFaults(track: GuestTrack, { faults }: VmSample, now: At): Gu
   return { ...next, signs: { ...next.signs, restart: track.signs.restart ?? { from: before.changedAt, at: now } } }
 }
 
-/** `bootstatus` stays set for the whole boot, so it counts only for a boot that is known to be new. */
+/**
+ * Records a guest boot. `bootstatus` stays set for the whole boot, so it counts only if the boot is known to be new.
+ */
 export function takeBoot({ record, signs }: GuestTrack, boot: GuestBoot, now: At): Noticed {
-  // The agent may start before the driver is loaded: the boot is judged once it is.
+  // The agent may start before the driver is loaded, so wait for the driver before evaluating the boot.
   if (boot.timer === undefined) {
     const restart = signs.restart && elapsedMs(signs.restart.at, now) < SETTLE_MS ? signs.restart : undefined
     return { record, signs: { ...signs, boot, restart } }
@@ -91,7 +97,10 @@ export function takeBoot({ record, signs }: GuestTrack, boot: GuestBoot, now: At
 
 const RESTARTING_TASK = /^(?:qm(?:reset|reboot|start|stop|shutdown|rollback|restore|resume)|qmigrate|ha\w+)$/
 
-/** Decides on a restart that the agent did not explain. `device` is the one in effect, `tasks` are those since. */
+/**
+ * Classifies a restart that the agent did not explain. `device` is the active watchdog, and `tasks` are those since
+ * then.
+ */
 export function judgeRestart(
   { record, signs }: GuestTrack,
   device: WatchdogDevice | undefined,
@@ -101,13 +110,16 @@ export function judgeRestart(
   const { restart, loggedResetAt, sample } = signs
   const next = { record, signs: { ...signs, restart: undefined } }
   if (restart === undefined || sample === undefined || device?.action !== 'reset') return next
-  // Where qmeventd logged the reset, it has logged an expiry too if there was one.
+  // If qmeventd logged the reset, it would also have logged a watchdog expiry.
   if (loggedResetAt !== undefined && elapsedMs(loggedResetAt, restart.from) < SETTLE_MS) return next
   if (tasks.some((task) => isAbout(task, sample.vmid) && RESTARTING_TASK.test(task.type))) return next
   return witnessed(next, 'balloon', now)
 }
 
-/** Each witness sees an expiry once. Its first sighting after another witness's is therefore the same expiry. */
+/**
+ * Records an expiry. Each source reports it only once, so a first report that follows another source's is the same
+ * expiry.
+ */
 function witnessed(track: GuestTrack, witness: Witness, now: At): Noticed {
   return isAwaited(track, witness) ? accountedFor(track, witness) : counted(track, witness, now)
 }
@@ -157,7 +169,7 @@ const EVIDENCE: Readonly<Record<Witness, string>> = {
   balloon: 'it restarted without a Proxmox task, but a reboot from inside looks the same',
 }
 
-/** `name`: `web1 (qemu/100) on pve1`. */
+/** Builds the event for a watchdog expiry. `name` has the form `web1 (qemu/100) on pve1`. */
 export function expiryEvent(name: string, action: WatchdogAction, witness: Witness, track: GuestTrack): GuestEvent {
   const { watchdog, probable } = track.record.counts
   const total = `Its watchdog has expired ${count(watchdog + probable, 'time')} so far`

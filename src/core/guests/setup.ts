@@ -1,6 +1,6 @@
 import { GUEST_SYSTEMS, type GuestSystem } from '../state/features/guests.ts'
 
-/** From the `id` that the agent reports, which on Linux is `ID` of os-release(5). */
+/** Identifies the guest OS from the `id` that the agent reports, which on Linux is `ID` from os-release(5). */
 export function systemOf(id: string): GuestSystem | undefined {
   if (/^(?:almalinux|rocky|rhel|centos|fedora)$/.test(id)) return 'alma'
   return id === 'mswindows' ? 'windows' : GUEST_SYSTEMS.find((each) => each === id)
@@ -51,7 +51,9 @@ Set-Service QEMU-GA -StartupType Automatic -Status Running
 Enable-NetFirewallRule -Name FPS-ICMP4-ERQ-In
 Set-ItemProperty HKLM:\SYSTEM\CurrentControlSet\Control\CrashControl AutoReboot 1`
 
-/** What to paste into the guest, as its administrator. Without a system: what works on any Linux with systemd. */
+/**
+ * Returns the commands to run as administrator in the guest. If the OS is unknown, they work on any Linux with systemd.
+ */
 export function setupLines(system: GuestSystem | undefined): string {
   if (system === undefined) return FEED_SCRIPT
   return system === 'windows' ? WINDOWS : `${GET_MODULE[system]}\n${FEED_SCRIPT}`

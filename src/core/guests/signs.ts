@@ -3,13 +3,13 @@ import { type At, elapsedMs } from '../time.ts'
 import { followProcess, type Noticed, takeFaults, takeRunState } from './resets.ts'
 
 const MINUTE_MS = 60_000
-/** The agent logs every call in the guest, so a VM that shows life is left alone for this long. */
+/** The agent logs every call inside the guest, so an active VM is queried only this often. */
 const ROUTINE_MS = 5 * MINUTE_MS
 const MIN_MISSES = 3
-/** A VM that lives this long without its agent has merely lost it. */
+/** If a VM stays active this long without its agent responding, only the agent is gone and the VM is not hung. */
 const AGENT_GONE_MS = 10 * MINUTE_MS
 
-/** `maxGapMs`: a sample older than this, and all that was concluded from it, says nothing about now. */
+/** Records a status sample. If the previous one is older than `maxGapMs`, everything derived from it is discarded. */
 export function takeSample(before: GuestTrack, sample: VmSample, now: At, maxGapMs: number): Noticed {
   const followed = followProcess(before, sample)
   const { sampledAt } = followed.signs
@@ -33,7 +33,9 @@ function alive({ record, signs }: GuestTrack, now: At): GuestTrack {
   }
 }
 
-/** `answered` is undefined if the question never reached the guest, which is no evidence of a hang. */
+/**
+ * Records an agent ping. `answered` is undefined if the ping never reached the guest, which is not evidence of a hang.
+ */
 export function takePing(
   { record, signs }: GuestTrack,
   answered: boolean | undefined,
@@ -54,10 +56,12 @@ export function takePing(
   )
 }
 
-/** The addresses that answered probes, and those that did not. One that could not be probed is in neither. */
+/**
+ * The addresses that replied to probes, and those that did not. An address that could not be probed is in neither list.
+ */
 export type ProbeReplies = { readonly answered: readonly string[]; readonly dead: readonly string[] }
 
-/** No reply counts only from addresses that used to reply: a firewall is not a hang. */
+/** Records probe results. A missing reply counts only if the address used to reply, since a firewall may block it. */
 export function takeProbes({ record, signs }: GuestTrack, { answered, dead }: ProbeReplies, now: At): GuestTrack {
   if (answered.length > 0) {
     return alive({ record: { ...record, run: { ...record.run, answeredAt: answered } }, signs }, now)
@@ -70,7 +74,7 @@ export function stillMs({ signs }: GuestTrack, now: At): number {
   return signs.stillSince === undefined ? 0 : elapsedMs(signs.stillSince, now)
 }
 
-/** A VM whose agent used to answer has shown no life for a minute. It may only be idle. */
+/** Reports whether a VM whose agent used to respond has shown no activity for a minute. It may just be idle. */
 export function isSuspect(track: GuestTrack, now: At): boolean {
   return track.record.run.agentAnswered === true && stillMs(track, now) >= MINUTE_MS
 }
@@ -82,8 +86,8 @@ export function isHung(track: GuestTrack, { afterMs }: GuestRecoveryPolicy, now:
 type Visitable = { readonly track: GuestTrack }
 
 /**
- * Whose agents to call in this poll. Three queues take turns, so that none starves the others: VMs that have missed a
- * ping or restarted, VMs that stand still, and the routine. In each, the one that has waited longest goes first.
+ * Selects the VMs whose agents to call in this poll. Three queues take turns so that none starves: VMs that missed a
+ * ping or restarted, inactive VMs, and routine checks. Within a queue, the longest wait goes first.
  */
 export function dueVisits<T extends Visitable>(
   all: readonly T[],

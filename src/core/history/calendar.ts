@@ -1,4 +1,4 @@
-/** What a clock on the wall shows. `month` is 1 to 12. */
+/** A local date and time. `month` ranges from 1 to 12. */
 export type Civil = {
   readonly year: number
   readonly month: number
@@ -8,17 +8,20 @@ export type Civil = {
   readonly second: number
 }
 
-/** The calendar of a time zone, which the core has not: it is passed in. */
+/** The calendar of a time zone. The caller provides it, because the core has no time zone data. */
 export interface Calendar {
-  /** `weekday`: 0 is Sunday. */
+  /** Converts a timestamp to local time. `weekday` is 0 for Sunday. */
   civil(wallMs: number): Civil & { readonly weekday: number }
-  /** A day outside its month is carried over (day 0 is the last of the month before); likewise hours of a jump. */
+  /**
+   * Converts local time to a timestamp. Out-of-range days and skipped hours carry over, so day 0 is in the previous
+   * month.
+   */
   wallMs(civil: Civil): number
 }
 
 const DAY_MS = 86_400_000
 
-/** UTC, for which no table of a zone is needed. */
+/** The UTC calendar, which needs no time zone data. */
 export const UTC: Calendar = {
   civil(wallMs) {
     const days = Math.floor(wallMs / DAY_MS)
@@ -36,7 +39,9 @@ export const UTC: Calendar = {
   },
 }
 
-/** Days from 1970-01-01 to the first of a month, in the Gregorian calendar; years are counted from March (leap day last). */
+/**
+ * Returns the days from 1970-01-01 to the first of a Gregorian month. Years start in March, so the leap day comes last.
+ */
 function daysBefore(year: number, month: number): number {
   const years = month > 2 ? year : year - 1
   const months = (month + 9) % 12
@@ -45,7 +50,7 @@ function daysBefore(year: number, month: number): number {
 }
 
 function dateOf(days: number): Pick<Civil, 'year' | 'month' | 'day'> {
-  // 400 years have 146,097 days: a first guess that is at most one year off.
+  // 400 years have 146,097 days, which gives an estimate that is off by at most one year.
   let year = 1970 + Math.floor((days * 400) / 146_097)
   if (daysBefore(year + 1, 1) <= days) year += 1
   if (daysBefore(year, 1) > days) year -= 1

@@ -1,6 +1,6 @@
 import type { Sample } from './lines.ts'
 
-/** One value for each column of a chart; missing where nothing was recorded. */
+/** Returns one value for each column of a chart, or undefined for columns without data. */
 export function columnsOf(
   samples: readonly Sample[],
   span: { readonly fromS: number; readonly toS: number; readonly stepS: number },
@@ -10,14 +10,14 @@ export function columnsOf(
   const columnS = (toS - fromS) / width
   return Array.from({ length: width }, (_, index) => {
     const beginS = fromS + index * columnS
-    // A sample holds for the whole of its length: a coarse one fills several columns.
+    // A sample covers its whole step, so a coarse sample fills several columns.
     const inside = samples.filter(({ timeS }) => timeS < beginS + columnS && timeS + stepS > beginS)
     const values = inside.flatMap(({ value }) => (value === undefined ? [] : [value]))
     return values.length === 0 ? undefined : values.reduce((sum, value) => sum + value, 0) / values.length
   })
 }
 
-/** The next number above that is round in this unit: 1, 2 or 5 and zeros; for bytes of their own powers. */
+/** Rounds the top of an axis up to 1, 2 or 5 times a power of ten. Byte rates are rounded within their binary unit. */
 export function niceTop(max: number, unit: 'ratio' | 'bytes-per-second' | 'load'): number {
   if (unit === 'ratio') return [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1].find((top) => max <= top) ?? Math.ceil(max)
   if (!(max > 0)) return 1
@@ -27,8 +27,8 @@ export function niceTop(max: number, unit: 'ratio' | 'bytes-per-second' | 'load'
 }
 
 /**
- * Rows of a chart from the top down, each as wide as there are columns. `levels`: the characters of one row, from empty
- * to full. What was recorded and is near nothing still leaves a trace; what was not recorded leaves none.
+ * Renders a chart as rows of text, from top to bottom. `levels` lists the characters for a cell, from empty to full.
+ * Values near zero still get a mark, so that they differ from missing data.
  */
 export function chartRows(
   columns: readonly (number | undefined)[],

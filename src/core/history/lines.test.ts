@@ -11,25 +11,25 @@ const recorded = (name: string): readonly Point[] => {
   return readHistory(JSON.parse(readFileSync(file, 'utf8')).data) ?? []
 }
 
-describe('a line over the nodes of a cluster', () => {
+describe('a series over the nodes of a cluster', () => {
   const [cpu] = recipesFor('node', 'cpu')!
 
-  it('weighs cpu by the cores', () => {
+  it('the CPU usage of a cluster is weighted by cores', () => {
     const small = [point(60, { cpu: 1, maxcpu: 2 }), point(120, { cpu: 1, maxcpu: 2 })]
     const large = [point(60, { cpu: 0, maxcpu: 6 }), point(120, {})]
     expect(lineOf(cpu!, [small, large]).samples).toEqual([
       { timeS: 60, value: 0.25 },
-      // A node that was away takes nothing from the others.
+      // An offline node does not lower the mean.
       { timeS: 120, value: 1 },
     ])
   })
 
-  it('says nothing where nobody recorded anything', () => {
+  it('a series has no value where no node recorded data', () => {
     expect(lineOf(cpu!, [[point(60)], [point(60)]]).samples).toEqual([{ timeS: 60 }])
     expect(summaryOf([{ timeS: 60 }])).toBeUndefined()
   })
 
-  it('sums what flows, and divides used memory by all that there is', () => {
+  it('traffic is summed across nodes, and used memory is divided by total memory', () => {
     const nodes = [
       [point(60, { netin: 10, netout: 1, memused: 1, memtotal: 4 })],
       [point(60, { netin: 30, netout: 2, memused: 6, memtotal: 10 })],
@@ -39,8 +39,8 @@ describe('a line over the nodes of a cluster', () => {
   })
 })
 
-describe('nodes that keep data of different fineness', () => {
-  it('meet in the coarsest', () => {
+describe('nodes with different resolutions', () => {
+  it('fine data is downsampled to the coarsest resolution', () => {
     const fine = Array.from({ length: 60 }, (_, index) => point(index * 60, { netin: index < 30 ? 10 : 30, netout: 1 }))
     const [first, second, ...others] = coarser(fine, 1800)
     expect([first, second]).toEqual([point(0, { netin: 10, netout: 1 }), point(1800, { netin: 30, netout: 1 })])
@@ -52,11 +52,11 @@ describe('nodes that keep data of different fineness', () => {
   })
 })
 
-describe('recorded answers', () => {
+describe('recorded responses', () => {
   it.each([
     ['node', 'nodes_pve1_rrddata_timeframe_hour', ['cpu', 'mem', 'disk', 'net', 'load']],
     ['guest', 'nodes_pve1_qemu_100_rrddata_timeframe_hour', ['cpu', 'mem', 'disk', 'net']],
-  ] as const)('of a %s have every line', (subject, name, metrics) => {
+  ] as const)('the recorded data of a %s yields every series', (subject, name, metrics) => {
     const points = recorded(name)
     expect(points).toHaveLength(60)
     expect(resolutionS(points)).toBe(60)
@@ -70,7 +70,7 @@ describe('recorded answers', () => {
     }
   })
 
-  it('give the numbers that Proxmox shows', () => {
+  it('the recorded data yields the numbers that Proxmox shows', () => {
     const line = lineOf(recipesFor('node', 'cpu')![0]!, [recorded('nodes_pve1_rrddata_timeframe_hour')])
     expect(line.samples.at(-1)?.value).toBeCloseTo(0.562980982390428, 12)
   })
@@ -79,12 +79,12 @@ describe('recorded answers', () => {
 describe('points', () => {
   const points = [60, 120, 180, 300, 360].map((timeS) => ({ timeS, value: timeS }))
 
-  it('report their own resolution, also with some missing', () => {
+  it('the resolution of points is detected even if some are missing', () => {
     expect(resolutionS(points)).toBe(60)
     expect(resolutionS(points.slice(0, 1))).toBeUndefined()
   })
 
-  it('are found by the time that they cover', () => {
+  it('a point is found by any time within its step', () => {
     expect(within(points, 130, 300, 60).map(({ timeS }) => timeS)).toEqual([120, 180, 300])
     expect(sampleAt(points, 179, 60)?.timeS).toBe(120)
     expect(sampleAt(points, 250, 60)).toBeUndefined()
@@ -101,7 +101,7 @@ describe('the timeframe', () => {
     [20 * 86_400, 'month', true],
     [200 * 86_400, 'year', true],
     [700 * 86_400, 'year', false],
-  ])('that covers %i s and is the finest', (agoS, timeframe, reaches) => {
+  ])('the finest timeframe that covers %i s is chosen', (agoS, timeframe, reaches) => {
     expect(timeframeFor(NOW - agoS, NOW)).toEqual({ timeframe, reaches })
   })
 })

@@ -1,13 +1,13 @@
 import type { HistoryUnit, LineRecipe, Point } from './metrics.ts'
 
-/** `value` is missing where nothing was recorded. */
+/** A point of a time series. `value` is undefined if nothing was recorded. */
 export type Sample = { readonly timeS: number; readonly value?: number }
 export type Line = { readonly name: string; readonly unit: HistoryUnit; readonly samples: readonly Sample[] }
 export type Summary = { readonly min: number; readonly avg: number; readonly max: number }
 
 /**
- * One line over several members (the nodes of a cluster), or over one. A member that recorded nothing at some time
- * counts for nothing then: the mean is that of the others.
+ * Combines the data of one or more members, such as the nodes of a cluster, into one series. A member without data at
+ * some time is left out of the mean for that time.
  */
 export function lineOf(recipe: LineRecipe, members: readonly (readonly Point[])[]): Line {
   const sums = new Map<number, { value: number; of: number; recorded: boolean }>()
@@ -30,10 +30,7 @@ export function lineOf(recipe: LineRecipe, members: readonly (readonly Point[])[
   return { name: recipe.name, unit: recipe.unit, samples }
 }
 
-/**
- * Points that are finer than `stepS` made as coarse as that: nodes of different versions keep data of different
- * fineness, and points that do not meet cannot be added.
- */
+/** Downsamples points to `stepS`. Proxmox versions differ in resolution, and points must be aligned to be added. */
 export function coarser(points: readonly Point[], stepS: number): readonly Point[] {
   const own = resolutionS(points)
   if (own === undefined || own >= stepS) return points
@@ -52,7 +49,7 @@ function meanOf(points: readonly Point[]): Point['values'] {
   return Object.fromEntries([...sums].map(([name, { total, count }]) => [name, total / count]))
 }
 
-/** Seconds from one point to the next: the commonest distance, since points may be missing. Undefined below two. */
+/** Returns the most common distance between points in seconds, which tolerates gaps. It needs at least two points. */
 export function resolutionS(points: readonly { readonly timeS: number }[]): number | undefined {
   const counts = new Map<number, number>()
   for (let index = 1; index < points.length; index += 1) {
@@ -62,7 +59,7 @@ export function resolutionS(points: readonly { readonly timeS: number }[]): numb
   return [...counts].sort(([stepA, a], [stepB, b]) => b - a || stepA - stepB)[0]?.[0]
 }
 
-/** Those from `fromS` to `toS`, and the one within which `fromS` lies. */
+/** Returns the points from `fromS` to `toS`, including the one whose step contains `fromS`. */
 export function within<T extends { readonly timeS: number }>(
   points: readonly T[],
   fromS: number,
@@ -72,7 +69,7 @@ export function within<T extends { readonly timeS: number }>(
   return points.filter(({ timeS }) => timeS > fromS - stepS && timeS <= toS)
 }
 
-/** Undefined where nothing was recorded at all. */
+/** Returns the minimum, mean and maximum, or undefined if nothing was recorded. */
 export function summaryOf(samples: readonly Sample[]): Summary | undefined {
   const values = samples.flatMap(({ value }) => (value === undefined ? [] : [value]))
   if (values.length === 0) return undefined
@@ -84,7 +81,7 @@ export function summaryOf(samples: readonly Sample[]): Summary | undefined {
   }
 }
 
-/** The sample within whose length `timeS` lies. */
+/** Returns the sample whose step contains `timeS`. */
 export function sampleAt(samples: readonly Sample[], timeS: number, stepS: number): Sample | undefined {
   return samples.findLast((sample) => sample.timeS <= timeS && timeS < sample.timeS + stepS)
 }

@@ -1,4 +1,4 @@
-/** One point of round-robin data; a value that it does not have is missing. */
+/** One point of RRD data. Values that were not recorded are omitted. */
 export type Point = { readonly timeS: number; readonly values: Readonly<Record<string, number>> }
 
 export const HISTORY_METRICS = ['cpu', 'mem', 'disk', 'net', 'load'] as const
@@ -7,11 +7,11 @@ export type HistoryMetric = (typeof HISTORY_METRICS)[number]
 export type Subject = 'node' | 'guest' | 'storage'
 export type HistoryUnit = 'ratio' | 'bytes-per-second' | 'load'
 
-/** How one line is made of the names that Proxmox uses. */
+/** Describes how to compute one series from the fields of Proxmox's RRD data. */
 export type LineRecipe = {
   readonly name: string
   readonly unit: HistoryUnit
-  /** What one point counts; `of` is its weight, for a mean over several members. Without it they are summed. */
+  /** Returns the value of a point. With `of` as the weight, members are averaged; without it they are summed. */
   readonly value: (values: Point['values']) => number | undefined
   readonly of?: (values: Point['values']) => number | undefined
 }
@@ -23,7 +23,7 @@ const share = (name: string, part: string, whole: string): LineRecipe => ({
   value: plain(part),
   of: plain(whole),
 })
-/** What is reported for each core or each machine alike, weighted by the cores. */
+/** Builds a series whose mean is weighted by the number of CPU cores. */
 const byCores = (name: string, unit: HistoryUnit, key: string): LineRecipe => ({
   name,
   unit,
@@ -45,14 +45,14 @@ const RECIPES: Readonly<Record<Subject, Partial<Record<HistoryMetric, readonly L
   guest: {
     cpu: [byCores('cpu', 'ratio', 'cpu')],
     mem: [share('memory', 'mem', 'maxmem')],
-    // How full the disk of a virtual machine is cannot be known from outside.
+    // The disk usage of a VM is not visible from outside, so its I/O is shown instead.
     disk: [flow('read', 'diskread'), flow('written', 'diskwrite')],
     net: NETWORK,
   },
   storage: { disk: [share('used', 'used', 'total')] },
 }
 
-/** How a metric of a subject is drawn; undefined where Proxmox keeps nothing like it. */
+/** Returns the series that make up a metric for a subject, or undefined if Proxmox does not record that metric. */
 export function recipesFor(subject: Subject, metric: HistoryMetric): readonly LineRecipe[] | undefined {
   return RECIPES[subject][metric]
 }

@@ -3,14 +3,14 @@ import { describe, expect, it } from 'vitest'
 import { type Calendar, UTC } from './calendar.ts'
 import { parseMoment } from './moment.ts'
 
-/** Saturday. */
+/** This is a Saturday. */
 const NOON = Date.UTC(2025, 2, 1, 12)
 const at = (text: string, nowMs = NOON, calendar: Calendar = UTC) => {
   const moment = parseMoment(text, nowMs, calendar)
   return moment === undefined ? undefined : `${new Date(moment.wallMs).toISOString()} ${moment.length}`
 }
 
-describe('a point in time as people name it', () => {
+describe('time parsing', () => {
   it.each([
     ['now', '2025-03-01T12:00:00.000Z moment'],
     ['2025-02-28', '2025-02-28T00:00:00.000Z day'],
@@ -40,7 +40,7 @@ describe('a point in time as people name it', () => {
     ['-2h', '2025-03-01T10:00:00.000Z moment'],
     ['-1d12h', '2025-02-28T00:00:00.000Z moment'],
     ['2 weeks ago', '2025-02-15T12:00:00.000Z moment'],
-  ])('%s', (text, expected) => {
+  ])('the time "%s" is parsed correctly', (text, expected) => {
     expect(at(text)).toBe(expected)
   })
 
@@ -58,12 +58,12 @@ describe('a point in time as people name it', () => {
       'x'.repeat(99),
     ],
     ...['1 month ago', '2025-02-28T15:00+99:00', '15:00 gestern'],
-  ])('is not guessed from %o', (text) => {
+  ])('the invalid time %o is rejected', (text) => {
     expect(at(text)).toBeUndefined()
   })
 
-  it('goes back by days of the calendar, over a change of the clocks', () => {
-    // A zone that jumps one hour ahead at 2025-02-28T02:00Z: before it UTC, after it UTC+1.
+  it('relative days are calendar days, even across a daylight saving change', () => {
+    // This zone is UTC until 2025-02-28T02:00Z, and UTC+1 after that.
     const jump = Date.UTC(2025, 1, 28, 2)
     const hour = 3_600_000
     const calendar: Calendar = {
@@ -79,7 +79,7 @@ describe('a point in time as people name it', () => {
     expect(at('2 days ago', NOON, UTC)).toBe('2025-02-27T12:00:00.000Z moment')
   })
 
-  it('is never in the future, where it has no day of its own', () => {
+  it('a time without a date is never in the future', () => {
     const clock = fc.tuple(fc.integer({ min: 0, max: 23 }), fc.integer({ min: 0, max: 59 }))
     const day = fc.constantFrom('', 'monday ', 'tue ', 'last friday ', 'sunday at ')
     const now = fc.integer({ min: 0, max: Date.UTC(2100, 0, 1) })
@@ -92,13 +92,13 @@ describe('a point in time as people name it', () => {
     )
   })
 
-  it('takes any text without harm', () => {
+  it('parsing a time never throws, whatever the text', () => {
     fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => void parseMoment(text, NOON, UTC)))
   })
 })
 
-describe('the calendar of UTC', () => {
-  it('agrees with the one of the machine, both ways', () => {
+describe('the UTC calendar', () => {
+  it('the UTC calendar agrees with Date in both directions', () => {
     fc.assert(
       fc.property(fc.date({ min: new Date(-1e14), max: new Date(1e14), noInvalidDate: true }), (date) => {
         const civil = UTC.civil(date.getTime())

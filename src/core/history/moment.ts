@@ -1,9 +1,9 @@
 import { type Calendar, type Civil, UTC } from './calendar.ts'
 
-/** A point in time that somebody named; a `day` where only the day was named, which then begins there. */
+/** A point in time given by the user. If only a day was given, `length` is `day` and `wallMs` is its start. */
 export type Moment = { readonly wallMs: number; readonly length: 'moment' | 'day' }
 
-/** What a person reads where something else was given. */
+/** The error text for input that is not a valid time. */
 export const MOMENT_EXPECTED =
   'a time such as 2h (ago), 15:00, "yesterday 15:00", "monday 03:00", "2 days ago" or 2025-03-01T12:00 is expected'
 
@@ -19,9 +19,9 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 const MAX = 40
 
 /**
- * What people say of the past: `2025-03-01`, `2025-03-01 12:00`, `2025-03-01T12:00Z`, `15:00` (the last time that it
- * was), `yesterday 15:00`, `monday 03:00` (the last one), `2 days ago`, `-2h`, `2h`, `now`. In the calendar that is passed
- * in, but for what carries a zone of its own. Undefined for anything else, also for days that do not exist.
+ * Parses a time in the past: `2025-03-01`, `2025-03-01 12:00`, `2025-03-01T12:00Z`, `15:00`, `yesterday 15:00`, `monday
+ * 03:00`, `2 days ago`, `-2h`, `2h` or `now`. A bare time or weekday means its most recent occurrence. Input without a
+ * zone uses `calendar`. Returns undefined for anything else, including dates that do not exist.
  */
 export function parseMoment(text: string, nowMs: number, calendar: Calendar): Moment | undefined {
   const phrase = text.trim().toLowerCase().replaceAll(/\s+/g, ' ')
@@ -33,7 +33,7 @@ export function parseMoment(text: string, nowMs: number, calendar: Calendar): Mo
 const DATED =
   /^(\d{4})-(\d\d)-(\d\d)(?:[t ](\d{1,2}):(\d\d)(?::(\d\d)(?:\.\d+)?)?)? ?(?:(z|utc)|([+-])(\d\d):?(\d\d))?$/
 
-/** ISO 8601 as people write it. */
+/** Parses ISO 8601 and its common informal variants. */
 function dated(phrase: string, calendar: Calendar): Moment | undefined {
   const match = DATED.exec(phrase)
   if (match === null) return undefined
@@ -57,7 +57,9 @@ function exists(civil: Civil): boolean {
   return !carried && civil.hour < 24 && civil.minute < 60 && civil.second < 60
 }
 
-/** `-2h30m`, `2h30m`, `2h ago`, `2 days ago`, `an hour ago`. Days are days of the calendar: the same time, so many days before. */
+/**
+ * Parses `-2h30m`, `2h30m`, `2h ago`, `2 days ago` or `an hour ago`. Days are calendar days and keep the time of day.
+ */
 function before(phrase: string, nowMs: number, calendar: Calendar): Moment | undefined {
   const spoken = /^(?:-(.+)|(.+) ago|(\d.*))$/.exec(phrase)
   const span = (spoken?.[1] ?? spoken?.[2] ?? spoken?.[3] ?? '').replace(/^an? (?=\w)/, '1 ')
@@ -68,7 +70,7 @@ function before(phrase: string, nowMs: number, calendar: Calendar): Moment | und
   for (const [, count, word] of parts) {
     const unitMs = unitOf(word ?? '')
     if (unitMs === undefined) return undefined
-    // A part of a day is hours.
+    // Fractional days are treated as a fixed duration.
     const isWhole = !count?.includes('.')
     if (unitMs >= 86_400_000 && isWhole) days += (Number(count) * unitMs) / 86_400_000
     else ms += Number(count) * unitMs
@@ -82,7 +84,7 @@ function unitOf(word: string): number | undefined {
   return UNITS.find(([names]) => names.test(word))?.[1]
 }
 
-/** A day, a time of the day, or both, in either order. */
+/** Parses a day name, a time of day, or both in either order. */
 function named(phrase: string, nowMs: number, calendar: Calendar): Moment | undefined {
   const words = phrase.split(/[ ,]+/).filter((word) => !FILLERS.has(word))
   const times = words.map(timeOf)
@@ -104,7 +106,7 @@ function named(phrase: string, nowMs: number, calendar: Calendar): Moment | unde
   return { wallMs: at(back) <= nowMs ? at(back) : at(back + 7), length }
 }
 
-/** `15:00`, `3:00:30`, `3pm`, `noon`. */
+/** Parses a time of day such as `15:00`, `3:00:30`, `3pm` or `noon`. */
 function timeOf(word: string): Pick<Civil, 'hour' | 'minute' | 'second'> | undefined {
   if (word === 'noon' || word === 'midnight') return { hour: word === 'noon' ? 12 : 0, minute: 0, second: 0 }
   const [, hours, minute = '0', second = '0', half] =

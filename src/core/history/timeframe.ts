@@ -1,6 +1,6 @@
 /**
- * The spans that Proxmox keeps, the finest first. Each reaches at least so far back; how fine it is differs by version
- * (`day`: 30 min until 8, 1 min from 9) and follows from the points themselves.
+ * The timeframes that Proxmox keeps, finest first, with the minimum span of each. The resolution is derived from the
+ * points, because it depends on the version (for `day`, 30 min up to version 8 and 1 min from version 9).
  */
 export const TIMEFRAMES = [
   ['hour', 3_600],
@@ -11,10 +11,12 @@ export const TIMEFRAMES = [
 ] as const
 export type Timeframe = (typeof TIMEFRAMES)[number][0]
 
-/** The point that is being filled is not there yet, and the oldest has its own length. */
+/** Allows for the newest point, which is still incomplete, and for the length of the oldest point. */
 const SLACK_S = 60
 
-/** The finest that reaches back to `fromS`; where none does, the longest, and `reaches` is false. */
+/**
+ * Returns the finest timeframe that reaches back to `fromS`. If none does, it returns the longest with `reaches` false.
+ */
 export function timeframeFor(
   fromS: number,
   nowS: number,

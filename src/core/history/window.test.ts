@@ -3,7 +3,7 @@ import { UTC } from './calendar.ts'
 import { chartRows, columnsOf, niceTop } from './chart.ts'
 import { type Asked, windowOf } from './window.ts'
 
-/** Saturday. */
+/** This is a Saturday. */
 const NOON = Date.UTC(2025, 2, 1, 12)
 const iso = (ms: number) => new Date(ms).toISOString().slice(0, 16)
 
@@ -14,7 +14,7 @@ function window(asked: Asked): string {
   return `${iso(fromMs)} ${iso(toMs)}${atMs === undefined ? '' : ` at ${iso(atMs)}`}`
 }
 
-describe('the span that is shown', () => {
+describe('the time range', () => {
   it.each([
     [{}, '2025-03-01T11:00 2025-03-01T12:00'],
     [{ at: '-20m' }, '2025-03-01T11:10 2025-03-01T12:00 at 2025-03-01T11:40'],
@@ -26,7 +26,7 @@ describe('the span that is shown', () => {
     [{ from: 'yesterday' }, '2025-02-28T00:00 2025-03-01T12:00'],
     [{ from: '2025-02-01', to: '2025-02-02' }, '2025-02-01T00:00 2025-02-03T00:00'],
     [{ to: '11:30' }, '2025-03-01T10:30 2025-03-01T11:30'],
-  ])('%j', (asked, expected) => {
+  ])('the options %j give the expected time range', (asked, expected) => {
     expect(window(asked)).toBe(expected)
   })
 
@@ -36,13 +36,13 @@ describe('the span that is shown', () => {
     [{ to: '2999-01-01' }, /future/],
     [{ from: 'whenever' }, /^--from whenever: a time such as/],
     [{ from: '11:00', to: '10:00' }, /before/],
-  ])('%j is refused', (asked, sentence) => {
+  ])('the options %j are rejected', (asked, sentence) => {
     expect(window(asked)).toMatch(sentence)
   })
 })
 
 describe('a chart', () => {
-  it('gives a coarse sample all the columns of its time, and nothing where there was nothing', () => {
+  it('a coarse sample fills all chart columns that it covers, and gaps stay empty', () => {
     const samples = [{ timeS: 0, value: 1 }, { timeS: 10 }, { timeS: 20, value: 3 }]
     const span = { fromS: 0, toS: 30, stepS: 10 }
     expect(columnsOf(samples, span, 6)).toEqual([1, 1, undefined, undefined, 3, 3])
@@ -50,7 +50,7 @@ describe('a chart', () => {
     expect(columnsOf([...samples, { timeS: 25, value: 5 }], { ...span, stepS: 5 }, 3)).toEqual([1, undefined, 4])
   })
 
-  it('leaves a trace of what is near nothing, and fills no more than there is', () => {
+  it('a chart marks values near zero and never overflows', () => {
     expect(chartRows([0, undefined, 0.5, 1, 9], 1, 2, [' ', '.', '#'])).toEqual(['   ##', '. ###'])
   })
 
@@ -64,7 +64,7 @@ describe('a chart', () => {
     [700, 'bytes-per-second', 1000],
     [3000, 'bytes-per-second', 5 * 1024],
     [0, 'bytes-per-second', 1],
-  ] as const)('of at most %d %s ends at %d', (max, unit, top) => {
+  ] as const)('the axis for a maximum of %d (%s) ends at %d', (max, unit, top) => {
     expect(niceTop(max, unit)).toBeCloseTo(top, 9)
   })
 })

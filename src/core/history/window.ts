@@ -2,7 +2,7 @@ import type { Result } from '../result.ts'
 import type { Calendar } from './calendar.ts'
 import { MOMENT_EXPECTED, type Moment, parseMoment } from './moment.ts'
 
-/** What to show; `atMs` is the point that was asked about. */
+/** The time range to show. `atMs` is the point in time that the user asked about. */
 export type Window = { readonly fromMs: number; readonly toMs: number; readonly atMs?: number }
 export type Asked = { readonly at?: string; readonly from?: string; readonly to?: string }
 export type WindowAnswer = Result<{ window: Window }>
@@ -12,8 +12,8 @@ const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
 
 /**
- * The span that was asked for in words: around one point (`--at`, a whole day where only a day was named), from one to
- * another, or the last hour. Nothing of it is in the future.
+ * Converts the user's options to a time range: around `--at` (or that whole day), between `--from` and `--to`, or the
+ * last hour by default. The range never extends into the future.
  */
 export function windowOf({ at, from, to }: Asked, nowMs: number, calendar: Calendar): WindowAnswer {
   if (at !== undefined && (from !== undefined || to !== undefined)) {
@@ -43,7 +43,7 @@ function notUnderstood(option: string, text: string): { readonly sentence: strin
   return { sentence: `${option} ${text}: ${MOMENT_EXPECTED}.` }
 }
 
-/** The further back, the coarser the data, and the wider the view. */
+/** Returns a range around a point. Older data is coarser, so the range widens with age. */
 function aroundPoint(moment: Moment, nowMs: number, calendar: Calendar): Window {
   const { wallMs, length } = moment
   if (length === 'day') return { fromMs: wallMs, toMs: Math.min(nowMs, endOf(moment, calendar)) }
@@ -52,7 +52,7 @@ function aroundPoint(moment: Moment, nowMs: number, calendar: Calendar): Window 
   return { fromMs: wallMs - halfMs, toMs: Math.min(nowMs, wallMs + halfMs), atMs: wallMs }
 }
 
-/** The whole of a day belongs to it. */
+/** Returns the end of a moment, which for a day is the following midnight. */
 function endOf({ wallMs, length }: Moment, calendar: Calendar): number {
   if (length === 'moment') return wallMs
   const civil = calendar.civil(wallMs)

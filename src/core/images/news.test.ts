@@ -27,7 +27,7 @@ test.each<[string, (Partial<CheckedImage> | 'unread')[], string[]]>([
     [GONE, 'unread', 'unread', GONE],
     ['missing', 'check-incomplete', '', ''],
   ],
-])('people hear of %s', (_, checks, expected) => {
+])('the image check reports %s', (_, checks, expected) => {
   let memory = NOTHING_KNOWN
   const heard = checks.map((check) => {
     const images = check === 'unread' ? [] : [{ image: 'app:1', places: ['f:1'], state: 'exists' as const, ...check }]

@@ -2,10 +2,10 @@ import { type CheckedImage, type ImageReport, newerTagsOf } from './types.ts'
 
 type Known = Pick<CheckedImage, 'image' | 'digest' | 'newerTag' | 'closerTags'> & { readonly isMissing: boolean }
 
-/** What earlier checks found, so that nothing is reported twice. */
+/** The results of earlier checks, which are kept so that nothing is reported twice. */
 export type ImageMemory = {
   readonly images: readonly Known[]
-  /** What could not be checked, and in how many checks in a row. */
+  /** The items that could not be checked, each with its number of consecutive failures. */
   readonly failures: readonly (readonly [what: string, times: number])[]
 }
 
@@ -16,14 +16,16 @@ type ImageNews = {
   readonly sentence: string
 }
 
-/** A registry that is away for one check is not worth a message. */
+/** A registry outage that lasts for only one check is not reported. */
 const REGISTRY_FAILURES_TO_REPORT = 2
 
-/** What people have not heard yet. An image that could not be checked keeps what was known of it. */
+/**
+ * Returns the findings that have not been reported yet. An image that could not be checked keeps its previous result.
+ */
 export function newsOf(report: ImageReport, before: ImageMemory): { news: ImageNews[]; memory: ImageMemory } {
   const news: ImageNews[] = []
   const known = new Map(before.images.map((each) => [each.image, each]))
-  // An image is forgotten only when every file was read and none names it.
+  // An image is forgotten only if all files were read and none refers to it.
   const kept = new Map(report.unread.length > 0 ? known : [])
   const failedBefore = new Map(before.failures)
   const failures = new Map<string, number>()
@@ -37,7 +39,7 @@ export function newsOf(report: ImageReport, before: ImageMemory): { news: ImageN
     const { image, state, why } = checked
     const last = known.get(image)
     if (state !== 'missing' && why !== undefined) fail(image, why, REGISTRY_FAILURES_TO_REPORT)
-    // The digest of a tag such as `latest` is compared between checks, so only an unclear version is worth a message.
+    // Tags such as `latest` are tracked by digest, so unknown updates are reported only for version tags.
     else if (checked.updatesUnknown !== undefined && /:v?\d[^/]*$/.test(image) && !image.includes('@'))
       fail(`Updates of ${image}`, checked.updatesUnknown, REGISTRY_FAILURES_TO_REPORT)
     news.push(...changesOf(checked, last))
@@ -61,7 +63,7 @@ function changesOf(checked: CheckedImage, last: Known | undefined): ImageNews[] 
   const updates: string[] = []
   const newer = newerTagsOf(checked)
   if (newer !== undefined && newer !== newerTagsOf(last ?? {})) updates.push(newer)
-  // The first digest of a tag without a pin is only noted: nobody knows which one is running.
+  // The first digest of an unpinned tag is only recorded, because it is unknown which digest is running.
   const isBehind = checked.isPinOutdated ?? last?.digest !== undefined
   if (isBehind && digest !== undefined && digest !== last?.digest) updates.push(`Its tag now points to ${digest}.`)
   return updates.length === 0

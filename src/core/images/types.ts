@@ -1,25 +1,28 @@
-/** `missing`: the registry says so, or no registry could have such a reference. `unknown`: the registry did not say, or the image may never be pulled. */
+/**
+ * An image is `missing` if the registry says so or the reference is invalid. It is `unknown` if the registry gave no
+ * clear response, or if the image may never be pulled.
+ */
 export const IMAGE_STATES = ['exists', 'missing', 'unknown'] as const
 
-/** One reference to a container image, and what its registry said. */
+/** A reference to a container image, and the result of checking it. */
 export type CheckedImage = {
-  /** In full, such as `docker.io/library/nginx:1.27`; as it was written if it is not valid. */
+  /** The full reference, such as `docker.io/library/nginx:1.27`. An invalid reference is kept as written. */
   readonly image: string
-  /** `FILE:LINE` of each use. */
+  /** The location of each use, as `FILE:LINE`. */
   readonly places: readonly string[]
   readonly state: (typeof IMAGE_STATES)[number]
-  /** Why it is missing or unknown, or why updates could not be looked up. */
+  /** The reason why the image is missing or unknown, or why updates could not be looked up. */
   readonly why?: string
-  /** What its tag points to now. */
+  /** The digest that the tag currently points to. */
   readonly digest?: string
-  /** It is written `TAG@DIGEST`, and the tag has moved on. */
+  /** True if the reference has the form `TAG@DIGEST` and the tag now points to a different digest. */
   readonly isPinOutdated?: boolean
   readonly newerTag?: string
-  /** Smaller steps than `newerTag`: the newest tags of the same minor and major version. */
+  /** The newest tags within the same minor and major version, which are smaller upgrades than `newerTag`. */
   readonly closerTags?: readonly string[]
-  /** Why it cannot be told whether there is an update, if none was found. */
+  /** The reason why it is unknown whether an update exists, if none was found. */
   readonly updatesUnknown?: string
-  /** Where people can see its tags. */
+  /** The URL of a page that lists the image's tags. */
   readonly link?: string
 }
 
@@ -27,11 +30,11 @@ export type Remark = { readonly place: string; readonly why: string }
 
 export type ImageReport = {
   readonly images: readonly CheckedImage[]
-  /** References that no registry is asked for, such as templates. */
+  /** The references that were not checked, such as templates. */
   readonly skipped: readonly Remark[]
-  /** Files and folders whose references are unknown. */
+  /** The files and folders that could not be read. */
   readonly unread: readonly Remark[]
-  /** Registries that asked for a pause, and until when, by the wall clock. */
+  /** The registries that requested a pause, with the wall-clock time at which it ends. */
   readonly pausedUntilMs: Readonly<Record<string, number>>
 }
 

@@ -8,13 +8,13 @@ export type InventoryHost = {
   readonly vars: Readonly<Record<string, string | number | readonly string[]>>
 }
 
-/** Docker gives its bridges the first address of these networks, on every machine alike. */
+/** Docker assigns these addresses to its bridges on every machine, so they do not identify a guest. */
 const DOCKER_BRIDGE = /^172\.(?:1[7-9]|2\d|3[01])\.0\.1$/
 
 /** The values of `ostype` (pct.conf(5), qm.conf(5)) that rule out apt with systemd. */
 const UNPATCHABLE = /^(?:alpine|archlinux|centos|devuan|fedora|gentoo|nixos|opensuse|solaris|w\w+)$/
 
-/** The guests as Ansible hosts, in the order of patching: canaries first, the guest that runs the watchdog last. */
+/** Returns the guests as Ansible hosts in patching order: canaries first, and the guest that runs the watchdog last. */
 export function inventoryOf(
   clusters: readonly Pick<ClusterModel, 'cluster' | 'guests'>[],
   ownAddresses: readonly string[],
@@ -22,7 +22,7 @@ export function inventoryOf(
   const all = clusters.flatMap(({ cluster, guests }) =>
     guests.filter(({ template }) => !template).map((guest) => ({ cluster, guest, groups: groupsOf(cluster, guest) })),
   )
-  // A pattern cannot tell a host from a group of the same name, and `localhost` is the machine that runs Ansible.
+  // Ansible patterns cannot distinguish a host from a group with the same name, and `localhost` is the control machine.
   const reserved = ['', 'all', 'ungrouped', 'localhost', ...all.flatMap(({ groups }) => groups)]
   const names = tally([...reserved, ...all.map(({ guest }) => plain(guest.name))])
   const addresses = tally(all.flatMap(({ guest }) => (guest.running === false ? [] : guest.addresses)))
@@ -31,7 +31,7 @@ export function inventoryOf(
     .toSorted((a, b) => rank(a.guest) - rank(b.guest) || a.guest.vmid - b.guest.vmid)
     .map(({ cluster, guest, groups }) => {
       const name = plain(guest.name)
-      // An address of two guests could lead to the one that has no snapshot.
+      // An address that two guests share could lead Ansible to the one that has no snapshot.
       const own = guest.addresses.filter(
         (each) => (addresses.get(each) ?? 0) <= Number(guest.running !== false) && !DOCKER_BRIDGE.test(each),
       )
@@ -94,7 +94,9 @@ function groupsOf(cluster: string, guest: GuestModel): string[] {
   return [...new Set(groups.map((group) => group.toLowerCase().replaceAll(/\W/g, '_')))]
 }
 
-/** Ansible evaluates templates in an inventory's values. Proxmox allows no other characters than these, either. */
+/**
+ * Replaces unsafe characters, because Ansible evaluates templates in inventory values. Proxmox allows no others anyway.
+ */
 function plain(text: string): string {
   return text.replaceAll(/^-|[^\w.+-]/g, '_')
 }

@@ -10,12 +10,14 @@ export type StoredBackup = { readonly volume: string; readonly createdS: number;
 
 export const SNAPSHOT_DESCRIPTION = 'Taken by proxmox-watchdog before patching; removed after a successful run.'
 
-/** `patching-20260301-030000`, in UTC: such names sort by age. */
+/** Returns a name such as `patching-20260301-030000`. It uses UTC, so that the names sort by age. */
 export function snapshotName(isoTime: string): string {
   return `patching-${isoTime.slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-')}`
 }
 
-/** Oldest first. An owner keeps one of them for good by editing its description. */
+/**
+ * Returns the snapshots that patching took, oldest first. A user can keep one permanently by editing its description.
+ */
 export function ownSnapshots(snapshots: readonly GuestSnapshot[]): string[] {
   return snapshots
     .filter(
@@ -25,7 +27,7 @@ export function ownSnapshots(snapshots: readonly GuestSnapshot[]): string[] {
     .sort()
 }
 
-/** The newest backup that is both verified and fresh, or what is wrong with those that exist. */
+/** Returns the newest backup that is verified and recent enough, or explains why there is none. */
 export function usableBackup(backups: readonly StoredBackup[], maxAgeMs: number, now: At): Result<{ volume: string }> {
   if (backups.length === 0) {
     return {
@@ -44,12 +46,12 @@ export function usableBackup(backups: readonly StoredBackup[], maxAgeMs: number,
   }
 }
 
-/** For a root shell on the guest's node. */
+/** Returns the rollback command, to be run as root on the guest's node. */
 export function rollbackCommand({ type, vmid }: GuestModel, snapshot: string): string {
   return `${type === 'lxc' ? 'pct' : 'qm'} rollback ${vmid} ${snapshot} --start 1`
 }
 
-/** For a root shell on the guest's node. Without `--storage`, pct restores to `local`. */
+/** Returns the restore command, to be run as root on the guest's node. Without `--storage`, pct restores to `local`. */
 export function restoreCommand({ type, vmid, needs }: GuestModel, volume: string): string {
   const archive = /^[\w./:-]+$/.test(volume) ? volume : shellWord(volume)
   if (type === 'qemu') return `qm stop ${vmid} && qmrestore ${archive} ${vmid} --force 1 && qm start ${vmid}`

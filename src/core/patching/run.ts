@@ -16,25 +16,25 @@ export type PatchState = (typeof PATCH_STATES)[number]
 export type PatchedGuest = {
   readonly name: string
   readonly state: PatchState
-  /** The task that runs, or the one that failed. */
+  /** The Ansible task that is running or that failed. */
   readonly step?: string
   readonly error?: string
   readonly packages?: number
   readonly held?: number
   readonly reboot?: 'done' | 'due'
-  /** How to undo the change, while that is possible. */
+  /** Instructions for undoing the change, while that is still possible. */
   readonly wayBack?: string
-  /** Why it cannot be patched, such as `it has no apt`. */
+  /** The reason why the guest cannot be patched, such as `it has no apt`. */
   readonly skipped?: string
 }
 
-/** What Ansible says of a run. Each guest replaces what was known of it, so a report can be repeated. */
+/** A progress report from Ansible. Each guest's entry replaces the previous one, so a report can safely be repeated. */
 export type PatchReport = {
   readonly run: string
   readonly playbook?: string
   readonly guests: readonly PatchedGuest[]
   readonly ended?: boolean
-  /** Why the run ended before its playbook did. */
+  /** The reason why the run ended before the playbook finished. */
   readonly error?: string
 }
 
@@ -71,7 +71,7 @@ const isDone = ({ state }: PatchedGuest) => state === 'updated' || state === 'un
 const MAX_NAMED = 10
 const MAX_EXPLAINED = 3
 
-/** Where a run stands; at its end, the one message that is sent about it. */
+/** Describes the progress of a run. For a finished run, this is the text of its only notification. */
 export function summaryOf({ state, guests, error, startedAt, reportedAt }: PatchRun): string {
   const progress = `${guests.filter(isDone).length} of ${count(guests.length, 'guest')}`
   if (state === 'running') return `Guest patching is running: ${progress} done.`

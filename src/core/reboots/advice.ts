@@ -1,6 +1,6 @@
 import type { RebootCause } from './types.ts'
 
-/** What to do about each cause, in a sentence or two. docs/reboots.md says more under the same names. */
+/** Short advice for each cause. docs/reboots.md has details under the same names. */
 export const ADVICE: Readonly<Record<RebootCause, string>> = {
   'quorum-loss-fence':
     'Check the corosync links and the votes. A second link or a QDevice keeps quorum when one of them fails.',
@@ -28,7 +28,7 @@ export const ADVICE: Readonly<Record<RebootCause, string>> = {
   'cannot-tell': 'To catch the cause next time, keep a persistent journal, grant Sys.Syslog, and set up netconsole.',
 }
 
-/** What would show that it was this one, where several causes leave the same record. */
+/** The evidence that would confirm each cause, for cases where several causes leave the same logs. */
 export const WOULD_SHOW: Readonly<Partial<Record<RebootCause, string>>> = {
   'power-loss': 'a record of its outlet or UPS, or other machines that failed at the same time',
   panic: 'netconsole, pstore, or a kernel dump',

@@ -4,27 +4,27 @@ import { isAnotherBoot } from './boot-change.ts'
 
 const MINUTE = 60_000
 
-describe('another boot', () => {
-  it('is recognised by its id, whatever its uptime', () => {
+describe('reboot detection', () => {
+  it('a reboot is detected by the boot ID, whatever the uptime', () => {
     expect(isAnotherBoot({ bootId: 'a', uptimeS: 500 }, { bootId: 'b', uptimeS: 515 }, 15_000)).toBe(true)
     expect(isAnotherBoot({ bootId: 'a', uptimeS: 500 }, { bootId: 'a', uptimeS: 3 }, 15_000)).toBe(false)
   })
 
-  it('is recognised by an uptime that went back where an id is missing', () => {
+  it('without a boot ID, a reboot is detected by a lower uptime', () => {
     expect(isAnotherBoot({ bootId: 'a', uptimeS: 500 }, { uptimeS: 40 }, 15_000)).toBe(true)
     expect(isAnotherBoot({ uptimeS: 500 }, { uptimeS: 495 }, 0)).toBe(false)
   })
 
-  it('is recognised by an uptime that began after the last look, also where it has more of it by now', () => {
+  it('a reboot is detected if the uptime started after the last poll, even if it is now higher', () => {
     expect(isAnotherBoot({ uptimeS: 60 }, { uptimeS: 300 }, 20 * MINUTE)).toBe(true)
     expect(isAnotherBoot({ uptimeS: 60 }, { uptimeS: 1_260 }, 20 * MINUTE)).toBe(false)
   })
 
-  it('is not a machine that stood still for a while', () => {
+  it('a machine that was paused for a while does not count as rebooted', () => {
     expect(isAnotherBoot({ uptimeS: 5_000 }, { uptimeS: 5_010 }, 10 * MINUTE)).toBe(false)
   })
 
-  it('is never seen in one that goes on, and always in one that rebooted a minute or more into its life', () => {
+  it('a reboot is never detected on a running machine, and always on one that had been up for a minute or more', () => {
     const jitter = fc.integer({ min: -3, max: 3 })
     fc.assert(
       fc.property(fc.nat(1e7), fc.nat(1e6), jitter, (uptimeS, passedS, error) => {

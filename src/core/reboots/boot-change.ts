@@ -1,17 +1,17 @@
-/** How a node stood when it was looked at. */
+/** The boot ID and uptime of a node at one poll. */
 export type BootSight = {
   readonly bootId?: string
   readonly uptimeS: number
 }
 
-/** Uptime is reported in whole seconds, and calls take a while. */
+/** Uptime is reported in whole seconds, and requests take time. */
 const SLACK_S = 10
-/** A virtual machine that stood still has less uptime than time has passed, and is no other boot for that. */
+/** The uptime of a paused virtual machine falls behind the elapsed time, which does not mean that it rebooted. */
 const FALLEN_BEHIND_S = 60
 
 /**
- * Whether another boot is running than at the last look, `elapsedMs` ago. Boot ids decide where both are known. Without
- * them: uptime that went back, or that has just begun within the time in between.
+ * Reports whether a node has rebooted since the previous poll, `elapsedMs` ago. It compares boot IDs if both are known.
+ * Otherwise it checks whether the uptime decreased, or started over between the two polls.
  */
 export function isAnotherBoot(before: BootSight, now: BootSight, elapsedMs: number): boolean {
   if (before.bootId !== undefined && now.bootId !== undefined) return before.bootId !== now.bootId

@@ -10,8 +10,8 @@ function newest(lines: Iterable<string>) {
   return boots.boots
 }
 
-describe('a record that is larger than the memory', () => {
-  it('keeps of the two newest boots their begin, what HA said long ago, and their end', () => {
+describe('a log that does not fit in memory', () => {
+  it('a huge log is reduced to the start, the old HA lines and the end of its two newest boots', () => {
     function* lines() {
       for (const boot of [1, 2, 3]) {
         yield at('01:00:00', `kernel: Linux version ${boot}`)
@@ -30,26 +30,26 @@ describe('a record that is larger than the memory', () => {
   })
 })
 
-describe('the border between two boots', () => {
-  it('is before the programs that rsyslog heard first', () => {
+describe('boot boundaries', () => {
+  it('a boot starts before the program lines that rsyslog logged ahead of the kernel', () => {
     const before = [at('02:15:00', 'systemd[1]: Reached target reboot.target'), at('02:15:02', 'rsyslogd: exiting')]
     const after = [at('02:16:40', 'systemd-modules-load[300]: Inserted module'), at('02:16:40', BEGIN)]
     for (const split of [splitBoots, newest]) expect(split([...before, ...after])).toEqual([before, after])
   })
 
-  it('is after the last words of a machine that is back within a second', () => {
+  it('a boot keeps its last lines if the machine restarts within a second', () => {
     const before = [at('02:15:00', 'kernel: [  900.1] x'), at('02:15:01', 'a[1]: x'), at('02:15:02', 'b[1]: x')]
     const after = [at('02:15:03', BEGIN)]
     expect(splitBoots([...before, ...after])).toEqual([before, after])
   })
 
-  it('is where the time since the start goes back, in a log whose start was cut off', () => {
+  it('a boot starts where the uptime drops, even if the start of the log is missing', () => {
     const before = [at('02:15:00', 'kernel: [86451.220011] usb 1-1: new device')]
     const after = [at('02:17:00', 'kernel: [   14.000001] vmbr0: port 1 entered forwarding state')]
     expect(splitBoots([...before, ...after])).toEqual([before, after])
   })
 
-  it('is no matter of a program that calls itself kernel', () => {
+  it('a program that logs as kernel does not start a new boot', () => {
     const lines = [at('02:15:00', 'a[1]: x'), at('02:15:01', 'kernel[7]: Linux version 6'), at('02:15:02', 'a[1]: y')]
     expect(splitBoots(lines)).toEqual([lines])
   })

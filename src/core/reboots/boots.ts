@@ -2,20 +2,22 @@ import { cluesIn } from './clues.ts'
 import { betweenMs, firstLine, type JournalLine, parseLine } from './journal-line.ts'
 import { KERNEL } from './patterns.ts'
 
-/** What a reader of journals puts between two boots: `-- Reboot --`, and journalctl `-- Boot 0f7c... --`. */
+/**
+ * The separator that journal readers print between two boots: `-- Reboot --`, or `-- Boot 0f7c... --` in journalctl.
+ */
 const BORDER = /^-- (?:Reboot|Boot [0-9a-f]{32}) --\s*$/
 const FIRST_WORDS = /^Linux version \S/
-/** A cheap look for lines that may begin a boot: only those are taken apart. */
+/** A fast filter for lines that may start a boot. Only these lines are parsed. */
 const MAY_BEGIN = /Linux version |^\S*\[ *\d+\.\d{3,9}[\] ]|kernel: \[ *\d/
 
-/** Lines are written a moment after they were said: the uptime goes back by more than that with a new boot. */
+/** Lines can be logged slightly out of order, so the uptime must drop by more than this to indicate a new boot. */
 const OUT_OF_ORDER_S = 10
-/** rsyslog hears the programs of a new boot before it has read the kernel's first words, */
+/** rsyslog logs the programs of a new boot up to this long before it reads the first kernel message. */
 const BEFORE_FIRST_WORDS_MS = 2_000
-/** and between two boots nobody says anything while the machine starts. */
+/** Nothing is logged for at least this long between two boots. */
 const BOOT_GAP_MS = 3_000
 
-/** Lines of several boots in a row, oldest first, as one list a boot. None is empty. */
+/** Splits the lines of consecutive boots into one non-empty list per boot, oldest first. */
 export function splitBoots(lines: readonly string[]): readonly (readonly string[])[] {
   const boots: string[][] = [[]]
   const borders = new Borders()
@@ -29,11 +31,11 @@ export function splitBoots(lines: readonly string[]): readonly (readonly string[
   return boots.filter((boot) => boot.length > 0)
 }
 
-/** Finds where a boot begins, by one line after the other. */
+/** Detects the boundaries between boots, one line at a time. */
 class Borders {
   #uptimeS = 0
 
-  /** `it`: the line is only a border. */
+  /** Returns `it` if the line is a separator, and `before-it` if it is the first line of a new boot. */
   look(text: string): 'none' | 'it' | 'before-it' {
     if (text.startsWith('-- ') && BORDER.test(text)) {
       this.#uptimeS = 0
@@ -45,17 +47,19 @@ class Borders {
     const { uptimeS } = line
     const wentBack = uptimeS !== undefined && uptimeS + OUT_OF_ORDER_S < this.#uptimeS
     if (uptimeS !== undefined) this.#uptimeS = uptimeS
-    // A reader that draws no borders: the kernel's first words are the first line of each boot.
+    // Some readers print no separators, but every boot starts with the kernel's version line.
     return wentBack || isFirstWords(line) ? 'before-it' : 'none'
   }
 }
 
 const isFirstWords = ({ identifier, message }: JournalLine) => identifier === KERNEL && FIRST_WORDS.test(message)
 
-/** Takes what stands at the end of a boot, but was said by the next one, whose first words of the kernel are `first`. */
+/**
+ * Removes and returns the trailing lines of `boot` that belong to the next boot, whose first kernel line is `first`.
+ */
 function earlyLines(boot: string[], first: string): string[] {
   const begin = parseLine(first)
-  // Only syslog has the kernel's own time in it, and mixes the two.
+  // Only syslog interleaves boots, and only its lines have both a host and a kernel timestamp.
   if (begin?.uptimeS === undefined || begin.host === undefined) return []
   let early = 0
   for (let index = boot.length - 1; index > 0; index -= 1) {
@@ -71,14 +75,16 @@ function earlyLines(boot: string[], first: string): string[] {
   return []
 }
 
-/** Of one boot, at its start and at its end. */
+/** The number of lines that are kept from the start and from the end of each boot. */
 const MAX_LINES = 4_000
-/** Of HA and quorum, from days before the end: whether a watchdog was open says one of them. */
+/**
+ * The number of older HA and quorum lines that are kept. A line from days earlier can show that a watchdog was open.
+ */
 const MAX_OLD_CLUES = 2_000
 const MAY_BE_OLD_CLUE = /corosync|pmxcfs|pve-cluster|pve-ha-|watchdog-mux/
 const MAX_CHARACTERS = 4_096
 
-/** The newest boots of a record that may be larger than the memory: the start, the clues and the end of each. */
+/** Keeps the start, clues and end of the newest boots in a log that may not fit in memory. */
 export class NewestBoots {
   readonly #borders = new Borders()
   readonly #max: number
@@ -94,20 +100,20 @@ export class NewestBoots {
     const border = this.#borders.look(text)
     if (border !== 'none') {
       const early = border === 'before-it' ? earlyLines(this.#newest.end, text) : []
-      // What a login says before the journal begins is not a boot.
+      // A login banner before the journal does not count as a boot.
       if (this.#newest.isReadable) this.#boots = [...this.#boots, this.#newest].slice(1 - this.#max)
       this.#newest = new KeptBoot(early)
     }
     if (border !== 'it') this.#newest.take(text)
   }
 
-  /** One list a boot, oldest first, none of them empty. */
+  /** Returns one non-empty list of lines per boot, oldest first. */
   get boots(): readonly (readonly string[])[] {
     return [...this.#boots, this.#newest].map(({ lines }) => lines).filter((lines) => lines.length > 0)
   }
 }
 
-/** A line that was cut out of a larger text keeps all of that in memory. */
+/** Copies a string, because a slice would keep its whole parent string in memory. */
 const copyOf = (text: string) => JSON.parse(JSON.stringify(text)) as string
 
 class KeptBoot {

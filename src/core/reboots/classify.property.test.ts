@@ -6,7 +6,7 @@ import { parseLine } from './journal-line.ts'
 import { oneRecord } from './one-record.ts'
 import type { BootRecord } from './types.ts'
 
-/** Everything that a culprit ever says: in the mouth of anybody else it means nothing. */
+/** These are all the messages that indicate a cause. They mean nothing if another program logs them. */
 const WORDS = [
   '[status] notice: node lost quorum',
   '  [QUORUM] This node is within the non-primary component and will NOT provide any services.',
@@ -45,13 +45,13 @@ const said = fc.tuple(prefix, strangers, fc.option(fc.nat(99_999)), message).map
 const asKernel = fc
   .tuple(prefix, fc.nat(99_999), message)
   .map(([begin, pid, text]) => `${begin} kernel[${pid}]: ${text}`)
-/** A message of several lines, in which somebody wrote a line of the kernel. */
+/** A multi-line message that contains a forged kernel line. */
 const smuggled = fc.tuple(said, prefix, message).map(([line, begin, text]) => `${line}\n${begin} kernel: ${text}`)
 const line = fc.oneof(fc.string(), message, said, asKernel, smuggled)
 const record = fc.record<BootRecord>({ lines: fc.array(line, { maxLength: 30 }), endMissing: fc.boolean() })
 
 describe('a reboot', () => {
-  it('is never explained by words of a stranger', () => {
+  it('a reboot is never explained by messages from an unrelated program', () => {
     fc.assert(
       fc.property(fc.option(record), fc.option(record), fc.option(record), (previous, copy, current) => {
         const verdict = classifyReboot({
@@ -69,7 +69,7 @@ describe('a reboot', () => {
     )
   })
 
-  it('is explained by the same words of whoever has them to say', () => {
+  it('a reboot is explained by the same messages if the right program logs them', () => {
     const from = (who: string, text: string) =>
       classifyReboot({
         node: 'pve1',
@@ -84,7 +84,7 @@ describe('a reboot', () => {
   })
 })
 
-describe('one record of the end', () => {
+describe('merging the journal and its copy', () => {
   const plain = fc.uniqueArray(fc.tuple(fc.integer({ min: 0, max: 3599 }), fc.nat(9)), { maxLength: 40 }).map((times) =>
     times
       .sort(([a], [b]) => a - b)
@@ -94,12 +94,12 @@ describe('one record of the end', () => {
       }),
   )
 
-  it('is the longer of the disk and our copy, whichever part of it the copy holds', () => {
+  it('the merged log is the longer of the journal and the copy, whichever part the copy holds', () => {
     fc.assert(
       fc.property(plain, fc.nat(40), fc.nat(40), fc.nat(40), (lines, diskEnd, from, to) => {
         const disk = lines.slice(0, diskEnd)
         const copy = lines.slice(Math.min(from, to), Math.max(from, to))
-        // A copy that begins after the disk's end leaves a hole, which is nobody's.
+        // A copy that starts after the end of the journal leaves a gap that cannot be filled.
         fc.pre(Math.min(from, to) <= disk.length)
         const end = oneRecord({
           node: 'pve1',
@@ -121,7 +121,7 @@ describe('boots in a row', () => {
   const FIRST = 'Nov 20 18:00:00 pve1 kernel: Linux version 6.14.8-2-pve (build@proxmox) #1 SMP'
   const BORDER = fc.constantFrom('-- Reboot --', `-- Boot ${'0f'.repeat(16)} --`)
 
-  it('are told apart by borders, or by the first words of a kernel, or by both', () => {
+  it("consecutive boots are split by separators, by the kernel's first line, or by both", () => {
     const boot = fc.array(said, { minLength: 1, maxLength: 6 })
     fc.assert(
       fc.property(
@@ -139,7 +139,7 @@ describe('boots in a row', () => {
     )
   })
 
-  it('are not begun by a program that speaks as the kernel does', () => {
+  it('a program that imitates the kernel never starts a new boot', () => {
     const lines = ['Nov 20 18:00:00 pve1 a: x', 'Nov 20 18:00:00 pve1 kernel[9]: Linux version 6.1', '-- Reboot -- not']
     expect(splitBoots(lines)).toEqual([lines])
     expect(parseLine(lines[1] ?? '')?.pid).toBe(9)

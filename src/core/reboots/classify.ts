@@ -20,14 +20,14 @@ import {
 } from './witnesses.ts'
 
 /**
- * Why a node rebooted, from what is recorded. Pure. It never says more than the record does: several causes leave the
- * same journal, and then the answer is `abrupt-undetermined`, with what would have told them apart.
+ * Determines why a node rebooted, without claiming more than the evidence shows. If several causes would leave the same
+ * journal, the result is `abrupt-undetermined` and lists the evidence that would distinguish them.
  */
 export function classifyReboot(given: RebootEvidence): RebootVerdict {
   const end = oneRecord(given)
   const evidence = withHa(given, end)
   const findings = findingsOf(evidence, end)
-  // What is certain goes before what merely fits, wherever it was read.
+  // A certain finding takes precedence over a probable one, whatever its source.
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
   const own = evidence.also.ownCycle
   if (own !== undefined) {
@@ -41,7 +41,7 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
   return verdict(evidence, { ...best, lines: [...best.lines, ...earlier.lines] }, { before: earlier.cause })
 }
 
-/** What was done to it from outside, where it may have been in trouble before. */
+/** Reports whether the cause is an external power cut or reset, which may have followed an earlier problem. */
 const isOfPower = ({ cause }: Finding) => cause === 'power-loss' || cause === 'hard-reset'
 
 function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonly Finding[] {
@@ -53,14 +53,14 @@ function findingsOf(evidence: RebootEvidence, end: BootEnd | undefined): readonl
   return heard?.cause === 'watchdog-reset' ? all.map((finding) => confirmed(finding, heard)) : all
 }
 
-/** The journal shows what starved the watchdog, the kernel that it fired: together that is certain. */
+/** Makes a finding certain if the journal shows what starved the watchdog and the kernel confirms that it fired. */
 function confirmed(finding: Finding, heard: Finding): Finding {
   const starved = finding.cause === 'quorum-loss-fence' || finding.cause === 'ha-client-expired'
   if (!starved || finding.confidence === 'certain' || heard.confidence !== 'certain') return finding
   return { ...finding, confidence: 'certain', lines: [...finding.lines, ...heard.lines] }
 }
 
-/** Whether HA was active on it, by whoever knows. */
+/** Fills in whether HA was active on the node, using its journal or its peers. */
 function withHa(evidence: RebootEvidence, end: BootEnd | undefined): RebootEvidence {
   if (evidence.also.haActive !== undefined) return evidence
   const wasOpen = end !== undefined && !end.endMissing && watchdogWasOpen(end)
@@ -68,7 +68,7 @@ function withHa(evidence: RebootEvidence, end: BootEnd | undefined): RebootEvide
   return { ...evidence, also: { ...evidence.also, haActive: true } }
 }
 
-/** Causes that leave the same journal: nothing of the last half minute reached the disk. */
+/** The causes that leave the same journal, because the last half minute never reaches the disk. */
 const LEAVES_NOTHING: readonly RebootCause[] = ['power-loss', 'panic', 'hard-reset', 'watchdog-reset', 'host-stall']
 
 function undetermined(evidence: RebootEvidence, end: BootEnd | undefined): RebootVerdict {
@@ -90,7 +90,7 @@ function undetermined(evidence: RebootEvidence, end: BootEnd | undefined): Reboo
   return verdict(evidence, { cause: 'abrupt-undetermined', confidence: 'possible', lines }, { couldBe })
 }
 
-/** What the next boot says of the end before it. */
+/** Returns the lines of the next boot that show that the previous one ended abruptly. */
 function abruptSigns(evidence: RebootEvidence): ProofLine[] {
   return foundByNextBoot(evidence)
     .filter(({ kind }) => kind === 'recovered-disk' || kind === 'journal-unclean' || kind === 'pstore')
@@ -111,14 +111,14 @@ function verdict(
   }
 }
 
-/** What people read: what happened, and how sure that is. */
+/** Describes the cause and its certainty for users. */
 function sentenceFor(
   node: string,
   { cause, confidence }: Finding,
   { before, couldBe = [] }: { readonly before?: RebootCause; readonly couldBe?: readonly RebootCause[] },
 ): string {
   const what = `${node}: ${REBOOT_CAUSES[cause]}`
-  // Where nothing shows why, the sentence says so itself.
+  // The description of an unknown cause already states the uncertainty.
   const sure = isUnknown(cause) ? '' : HOW_SURE[confidence]
   const earlier = before === undefined ? '' : ` Before that: ${REBOOT_CAUSES[before]}`
   const choices = couldBe.length === 0 ? '' : ` Possible causes: ${couldBe.map(named).join(', ')}.`
@@ -133,10 +133,10 @@ const HOW_SURE: Readonly<Record<Confidence, string>> = {
 
 const isUnknown = (cause: RebootCause) => cause === 'abrupt-undetermined' || cause === 'cannot-tell'
 
-/** `power-loss` as `power loss`. */
+/** Formats a cause such as `power-loss` as `power loss`. */
 const named = (cause: RebootCause) => cause.replaceAll('-', ' ')
 
-/** What was not available, and would have shown more. Nothing where the cause is certain. */
+/** Lists the missing evidence that would have revealed more. The list is empty if the cause is certain. */
 function missingEvidence(evidence: RebootEvidence, { cause, confidence }: Finding): string[] {
   if (confidence === 'certain') return []
   const { previous, copy, current, also } = evidence

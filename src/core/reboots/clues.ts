@@ -3,13 +3,13 @@ import { type ClueKind, KERNEL, PATTERNS } from './patterns.ts'
 
 export type Clue = { readonly kind: ClueKind; readonly line: JournalLine; readonly index: number }
 
-/** Every clue in the lines of one boot, in their order. Times are not looked at: the clock may have jumped. */
+/** Returns all clues in the lines of one boot, in order. Timestamps are ignored, because the clock may have jumped. */
 export function cluesIn(lines: readonly string[]): Clue[] {
   const clues: Clue[] = []
   lines.forEach((text, index) => {
     const line = parseLine(text)
     if (line === undefined) return
-    // Any program may log under the kernel's name, but then its number stands beside it.
+    // Any program can log as `kernel`, but its lines then carry a PID.
     if (line.identifier === KERNEL && line.pid !== undefined) return
     const kind = kindOf(line.identifier, line.message)
     if (kind !== undefined) clues.push({ kind, line, index })
@@ -21,14 +21,17 @@ function kindOf(identifier: string, message: string): ClueKind | undefined {
   return PATTERNS.find(({ by, says }) => by.test(identifier) && says.test(message))?.kind
 }
 
-/** `[ 5401.1] words`, with the caller where the kernel is built so: `[ 5401.1][ T1] words`. */
+/** Matches the prefix of `[ 5401.1] text`, or of `[ 5401.1][ T1] text` if the kernel is built to log the caller. */
 const PLAIN = /^\[\s*\d+\.\d+\](?:\[[^\]]*\])? ?/
-/** `2,471,28773688,-;words`, or with the kernel's release before it. The first number: level and 8 times the facility. */
+/**
+ * Matches the prefix of `2,471,28773688,-;text`, with an optional kernel release. The first number is facility × 8 +
+ * level.
+ */
 const EXTENDED = /^(?:[^,;\s]+,)?(\d+),\d+,\d+,[^;]*;/
-/** From here on it is not the kernel who speaks, but a program that writes to /dev/kmsg. */
+/** Priorities from this value upward come from programs that write to /dev/kmsg, not from the kernel. */
 const FIRST_OF_PROGRAMS = 8
 
-/** The same in netconsole, whose lines are the kernel's: plain, or extended (`2,471,28773688,-;softdog: ...`). */
+/** Returns the clues in netconsole lines, which may be plain or extended (`2,471,28773688,-;softdog: ...`). */
 export function netconsoleClues(lines: readonly string[]): { readonly kind: ClueKind; readonly text: string }[] {
   return lines.flatMap((text) => {
     const header = EXTENDED.exec(text)

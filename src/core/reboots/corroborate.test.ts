@@ -15,8 +15,8 @@ const event = (code: Event['code'], afterMs: number, about: Partial<Event> = {})
   ...about,
 })
 
-describe('our own history of a reboot', () => {
-  it('knows a cycle of ours, of this host and in these minutes only', () => {
+describe('evidence from the event history', () => {
+  it('a power cycle by the watchdog counts only for the same host and time window', () => {
     const cycle = event('cycle-begun', 4 * MINUTE, { host: 'pve1', intent: 'plan-7' })
     expect(corroborate('pve1', window, [cycle])).toEqual({
       ownCycle: { operation: 'plan-7', reason: 'cycle-begun of pve1' },
@@ -27,12 +27,12 @@ describe('our own history of a reboot', () => {
     expect(corroborate('pve1', window, [event('cycle-would-begin', MINUTE, { host: 'pve1' })])).toEqual({})
   })
 
-  it('knows an outlet that somebody turned off', () => {
+  it('a manually switched outlet is found in the event history', () => {
     const off = event('person-switched-off', -MINUTE, { host: 'pve1', outlet: 'strip/1' })
     expect(corroborate('pve1', window, [off])).toEqual({ outletOff: 'person-switched-off of pve1' })
   })
 
-  it('knows who died in the same half minute', () => {
+  it('hosts that went down in the same half minute are found in the event history', () => {
     const down = (host: string, afterMs: number) => event('host-down', afterMs, { host })
     const events = [
       down('pve2', MINUTE),
@@ -46,7 +46,7 @@ describe('our own history of a reboot', () => {
 })
 
 describe('the severity of a reboot', () => {
-  it('follows its cause', () => {
+  it('the severity of a reboot depends on its cause', () => {
     const causes = Object.keys(REBOOT_CAUSES) as RebootCause[]
     const of = (severity: string) => causes.filter((cause) => severityOf({ cause }) === severity)
     expect(of('info')).toEqual(['own-cycle', 'clean-reboot', 'clean-shutdown', 'update'])

@@ -2,29 +2,29 @@ import type { EventCode } from '../codes.ts'
 import type { Event } from '../state/types.ts'
 import type { Corroboration } from './types.ts'
 
-/** When the reboot happened, by our own clock. */
+/** The period in which the reboot happened, on the watchdog's clock. */
 export type RebootWindow = {
-  /** Its last sign of life, or the last line of its journal. */
+  /** The time of the node's last reply, or of the last line in its journal. */
   readonly fromMs: number
-  /** The start of the present boot. */
+  /** The start of the current boot. */
   readonly untilMs: number
 }
 
-/** A kernel that is cut off has synced its journal up to half a minute before, and clocks differ a little. */
+/** The journal may have been synced up to half a minute before a power cut, and clocks differ slightly. */
 const BEFORE_MS = 90_000
 const AFTER_MS = 60_000
-/** Hosts are asked in rounds: those that die together are found down within one or two of them. */
+/** Hosts that fail together are detected within one or two probe rounds of each other. */
 const TOGETHER_MS = 30_000
 
 const OURS: readonly EventCode[] = ['cycle-begun', 'outlets-off']
 const OTHERS: readonly EventCode[] = ['switched-off', 'person-switched-off']
 
-/** The part of the history that can say something about the window. */
+/** Returns the time range of the event history that is relevant to a reboot. */
 export function historyWindow({ fromMs, untilMs }: RebootWindow): RebootWindow {
   return { fromMs: fromMs - BEFORE_MS, untilMs: untilMs + AFTER_MS }
 }
 
-/** What our own history says of the minutes in which a host rebooted. `events` are those of `historyWindow`. */
+/** Extracts evidence about a reboot from the watchdog's own events. `events` should cover `historyWindow`. */
 export function corroborate(
   host: string,
   window: RebootWindow,

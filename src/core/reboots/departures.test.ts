@@ -8,24 +8,24 @@ const FAILED = said('[TOTEM ] Failed to receive the leave message. failed: 2')
 const JOINED = said('[TOTEM ] A new membership (1.19) was formed. Members joined: 2')
 
 describe('a member that leaves', () => {
-  it('said goodbye if nothing to the contrary follows by the next look', () => {
+  it('a member left cleanly if no failure message follows by the next poll', () => {
     expect(departuresIn([LEFT], [])).toEqual({ left: [], joined: [], pending: [2] })
     expect(departuresIn([], [2])).toEqual({ left: [2], joined: [], pending: [] })
   })
 
-  it('died if its goodbye was not heard, however the lines are cut', () => {
+  it('a member without a leave message died, however the lines are split between polls', () => {
     expect(departuresIn([LEFT, FAILED], [])).toEqual({ left: [], joined: [], pending: [] })
     expect(departuresIn([FAILED], [2])).toEqual({ left: [], joined: [], pending: [] })
   })
 
-  it('and is back at once was only restarted', () => {
+  it('a member that leaves and rejoins at once was only restarted', () => {
     expect(departuresIn([LEFT, JOINED], [])).toEqual({ left: [], joined: [2], pending: [] })
     expect(departuresIn([JOINED], [2])).toEqual({ left: [], joined: [2], pending: [] })
     const both = said('[TOTEM ] A new membership (1.19) was formed. Members joined: 3 left: 2 4')
     expect(departuresIn([both], [])).toEqual({ left: [], joined: [3], pending: [2, 4] })
   })
 
-  it('is reported by corosync alone', () => {
+  it("only corosync's lines count as membership changes", () => {
     expect(departuresIn([said('[TOTEM ] A new membership (1.15) was formed. Members left: 2', 'app[1]')], [])).toEqual({
       left: [],
       joined: [],
@@ -33,7 +33,7 @@ describe('a member that leaves', () => {
     })
   })
 
-  it('was cut off in the recorded loss of quorum', () => {
+  it('the recorded quorum loss shows a member that was cut off', () => {
     const recorded = new URL('../../../test/golden/reboots/recorded-quorum-loss-fence/prev.txt', import.meta.url)
     const lines = readFileSync(recorded, 'utf8').split('\n')
     expect(departuresIn(lines, [])).toMatchObject({ left: [], pending: [] })

@@ -1,21 +1,24 @@
 import { parseLine } from './journal-line.ts'
 
-/** Members of the cluster by their numbers, as one node's corosync reports them. */
+/** The membership changes in one node's corosync log, by node ID. */
 export type Departures = {
-  /** They said goodbye, as in a clean stop, and were not back by the next look. */
+  /** The nodes that sent a leave message, as in a clean stop, and had not rejoined by the next poll. */
   readonly left: readonly number[]
   readonly joined: readonly number[]
-  /** Left, and it is not reported yet whether with a goodbye: to be handed in with the next lines. */
+  /** The nodes that left but are not yet known to have left cleanly. Pass them in with the next lines. */
   readonly pending: readonly number[]
 }
 
-/** `A new membership (3.11) was formed. Members joined: 2 left: 1`. */
+/** Matches `A new membership (3.11) was formed. Members joined: 2 left: 1`. */
 const FORMED =
   /^\s*\[TOTEM \] A new membership \([^)]*\) was formed\. Members(?: joined:((?: \d+)+))?(?: left:((?: \d+)+))?/
-/** Of those that are gone without a goodbye: dead, or cut off. */
+/** Matches the nodes that disappeared without a leave message, because they died or were cut off. */
 const FAILED = /^\s*\[TOTEM \] Failed to receive the leave message\. failed:((?: \d+)+)/
 
-/** Reads what corosync said since the last look. A node that stops cleanly says goodbye; one that dies does not. */
+/**
+ * Parses the corosync lines since the last poll. A node that stops cleanly sends a leave message, but a dead one does
+ * not.
+ */
 export function departuresIn(lines: readonly string[], before: readonly number[]): Departures {
   const gone = new Set<number>()
   const joined = new Set<number>()

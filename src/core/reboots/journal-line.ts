@@ -1,54 +1,58 @@
 import { monthOf } from './months.ts'
 
 /**
- * One journal line in its parts. `identifier` is who said it, such as `watchdog-mux`. `timeMs` is good for differences
- * within one record only: the short form has no year.
+ * A parsed journal line. `identifier` is the program that logged it, such as `watchdog-mux`. `timeMs` is valid only for
+ * differences within one log, because the short format has no year.
  */
 export type JournalLine = {
   readonly text: string
   readonly timeMs: number
-  /** The machine; what dmesg writes names none. */
+  /** The host name. dmesg output has none. */
   readonly host?: string
   readonly identifier: string
-  /** What the kernel says has none: with one it is a program that calls itself `kernel`. */
+  /** Kernel messages have no PID, so a `kernel` line with a PID comes from a program. */
   readonly pid?: number
-  /** Without the kernel's own time. */
+  /** The message, without the kernel's timestamp. */
   readonly message: string
-  /** Seconds since the machine started, where the line reports them. */
+  /** The seconds since boot, if the line includes them. */
   readonly uptimeS?: number
 }
 
 /**
- * The time before a line, in every form that journalctl (systemd 257, src/shared/logs-show.c), rsyslog 8 and dmesg
- * (util-linux 2.41, sys-utils/dmesg.c) write. Zones of the long form are names: they are left out, since differences count.
+ * These patterns match the timestamp formats of journalctl (systemd 257, src/shared/logs-show.c), rsyslog 8 and dmesg
+ * (util-linux 2.41, sys-utils/dmesg.c). Named time zones are ignored, because only time differences matter.
  */
 const ISO = /^(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d):(\d\d)(?:([.,])(\d{1,9}))?(?:Z|([+-]\d\d):?(\d\d)?)? /
-/** `Nov 20 18:58:44.164566 ` (syslog, and what the API gives); some write the year behind the day. */
+/** Matches `Nov 20 18:58:44.164566 `, as used by syslog and the Proxmox API. Some tools add the year after the day. */
 const SHORT = /^ ?((?:de |Thg )?[^\s\d[<]\S*|\d{1,2}[月월]) +(\d{1,2})(?: \d{4})? (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))? /
-/** `Fri 2026-11-20 19:19:22.498656 UTC ` (short-full, with-unit, verbose). */
+/** Matches `Fri 2026-11-20 19:19:22.498656 UTC `, from the output modes short-full, with-unit and verbose. */
 const FULL = /^\S{1,12} (\d{4})-(\d\d)-(\d\d) (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))? [A-Z+-][\w+:-]* /
 const UNIX = /^(\d{9,11})\.(\d{6}) /
-/** `[ 5401.123456] `, of short-delta `[ 5401.123456 <    0.000010 >] `, of dmesg with the caller behind it. */
+/**
+ * Matches `[ 5401.123456] `, the short-delta form `[ 5401.123456 < 0.000010 >] `, and dmesg's form with a caller ID.
+ */
 const UPTIME = /^\[ *(\d+)\.(\d{3,9})(?: *<[^>]*>)?\](?:\[ *[TC]\d+\])? ?/
-/** `[Fri Nov 20 19:19:22 2026] ` (dmesg -T). */
+/** Matches `[Fri Nov 20 19:19:22 2026] `, from `dmesg -T`. */
 const DMESG = /^\[\S+ +(\S+) +(\d{1,2}) (\d\d):(\d\d):(\d\d) (\d{4})\] ?/
-/** What dmesg puts in front with `-r` and `-x`. */
+/** Matches the prefix that dmesg adds with `-r` or `-x`. */
 const LEVEL = /^(?:<\d{1,3}>|[a-z]+\d? *:[a-z]+ *: ?)(?=\[)/
 
-/** Host and speaker. Only journalctl --no-hostname leaves the host out. */
+/** Matches the host and the program. Only `journalctl --no-hostname` omits the host. */
 const SAYER = /^(?:(\S*[^\s:\]]) )?([^\s:[]+)(?:\[(\d+)\])?: ?/
-/** Behind an uptime only these distinguish a journal from the kernel's own words, which may begin like a host and a speaker. */
+/**
+ * A stricter pattern for lines that start with an uptime, because a raw kernel message can resemble `host program:`.
+ */
 const SAYER_IN_JOURNAL = /^(?:(\S*[^\s:\]]) )?(kernel|[^\s:[]+(?=\[\d+\]: ))(?:\[(\d+)\])?: ?/
-/** syslog keeps the kernel's own time in front of its words. */
+/** Matches the kernel timestamp that syslog keeps in front of a kernel message. */
 const OWN_TIME = /^\[ *(\d+)\.\d+\](?:\[ *[TC]\d+\])? ?/
 
-/** A leap year, so that every day of the short form exists. */
+/** A leap year is assumed, so that every date in the short format is valid. */
 const SOME_YEAR = 2000
 const KERNEL = 'kernel'
 
 type Stamp = { readonly timeMs: number; readonly length: number; readonly uptimeS?: number; readonly ofDmesg?: true }
 
-/** Undefined for what is not a line of a journal or of a system log: `-- Boot ... --`, a blank one, a login's greeting. */
+/** Parses a journal or syslog line. Returns undefined for other text, such as `-- Boot ... --` or a login banner. */
 export function parseLine(text: string): JournalLine | undefined {
   const level = LEVEL.exec(text)?.[0].length ?? 0
   const stamp = stampOf(level === 0 ? text : text.slice(level))
@@ -75,7 +79,7 @@ export function parseLine(text: string): JournalLine | undefined {
   }
 }
 
-/** With `-o with-unit` the unit stands where else the program names itself. */
+/** Maps a unit name to its program name, because `-o with-unit` prints the unit instead. */
 function speakerOf(identifier: string): string {
   if (identifier === 'init.scope') return 'systemd'
   if (identifier === 'pve-cluster.service') return 'pmxcfs'
@@ -91,7 +95,7 @@ function stampOf(text: string): Stamp | undefined {
       const minutes = Number(iso[10] ?? 0)
       const zone = Number(iso[9] ?? 0) * 60 + (iso[9]?.startsWith('-') === true ? -minutes : minutes)
       const timeMs = timeOf(numbers(iso, 1), iso[8]) - zone * 60_000
-      // Of these dmesg alone writes a comma, and no host.
+      // Only dmesg uses a comma in ISO timestamps, and it prints no host.
       return { timeMs, length: iso[0].length, ...(iso[7] === ',' ? { ofDmesg: true as const } : {}) }
     }
     const unix = UNIX.exec(text)
@@ -123,11 +127,14 @@ function stampInBrackets(text: string): Stamp | undefined {
 
 const numbers = (found: RegExpExecArray, from: number) => found.slice(from, from + 6).map(Number)
 
-/** What a terminal was asked to do: colours, links, moves; also as `less`, `cat -v` and rsyslog spell the escape. */
+/**
+ * Matches terminal escape sequences for colours, links and cursor moves, also as `less`, `cat -v` and rsyslog show
+ * them.
+ */
 const COMMANDS = /(?:\p{Cc}|\^\[|ESC|#033)\[[\d;:?]*[A-Za-z]|\p{Cc}\][^\p{Cc}]*\p{Cc}\\?|\p{Cc}(?:\(B|[=>])/gu
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\ufeff]+/gu
 
-/** A message may hold line ends, and what follows one must not pass for a line of its own. */
+/** Removes escape sequences and control characters, so that a newline in a message cannot forge a separate line. */
 export function plainLine(text: string): string {
   return text
     .replace(COMMANDS, '')
@@ -135,7 +142,7 @@ export function plainLine(text: string): string {
     .replace(CONTROLS, ' ')
 }
 
-/** The first of these that is a line of a journal. */
+/** Returns the first line that parses as a journal line. */
 export function firstLine(lines: readonly string[]): JournalLine | undefined {
   for (const text of lines) {
     const line = parseLine(text)
@@ -152,18 +159,20 @@ export function lastLine(lines: readonly string[]): JournalLine | undefined {
   return undefined
 }
 
-/** A year of the short form, which has none. */
+/** The length of the year that is assumed for the short format. */
 const YEAR_MS = 366 * 86_400_000
 const HALF_A_YEAR_MS = YEAR_MS / 2
 
-/** From one line of a record to another, in milliseconds; negative where the clock ran backwards. */
+/** Returns the milliseconds between two lines of a log. The result is negative if the clock went backwards. */
 export function betweenMs(from: JournalLine, to: JournalLine): number {
   const ms = to.timeMs - from.timeMs
-  // In the short form the first of January is long before the last of December.
+  // The short format has no year, so 1 January appears to be long before the preceding 31 December.
   return ms < -HALF_A_YEAR_MS ? ms + YEAR_MS : ms
 }
 
-/** Days from 1970 by the civil calendar (Howard Hinnant's days_from_civil): the core has no Date. */
+/**
+ * Converts a date to milliseconds since 1970 with Howard Hinnant's days_from_civil, because the core cannot use Date.
+ */
 function timeOf(date: readonly (number | undefined)[], fraction?: string): number {
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = date
   const shifted = month <= 2 ? year - 1 : year

@@ -4,17 +4,17 @@ import { type BootEnd, proof } from './one-record.ts'
 import { KERNEL } from './patterns.ts'
 import type { Confidence, Finding, ProofLine, RebootEvidence } from './types.ts'
 
-/** A client that was warned of and lived on is no cause: the device fires ten seconds after an expiry. */
+/** Older lines did not cause the reboot, because the device fires ten seconds after a client expires. */
 const FENCE_WITHIN_MS = 90_000
-/** The warning is a second's notice of ten; a record that goes on for longer shows a client that came back. */
+/** The warning comes ten seconds before the expiry. If the log continues for longer than this, the client recovered. */
 const WARNED_WITHIN_MS = 15_000
-/** From the loss of quorum to the reset by an active watchdog: at most some 86 s, and the last 30 s may never be synced. */
+/** An active watchdog resets the node at most about 86 s after it loses quorum, and the last 30 s may not be synced. */
 const QUORUM_TO_RESET_MS = 120_000
 const STALL_WITHIN_MS = 300_000
-/** `Journal stopped` is the last line but for stragglers. */
+/** `Journal stopped` can be followed by a few late lines. */
 const MAX_LAST_LINES = 3
 
-/** What the record of the boot says itself, from what ends a boot for certain to what only precedes an end. */
+/** The rules that examine the boot's own log, ordered from conclusive evidence to mere warning signs. */
 export const JOURNAL_RULES: readonly ((end: BootEnd, evidence: RebootEvidence) => Finding | undefined)[] = [
   clean,
   wordsOfTheKernel,
@@ -23,17 +23,20 @@ export const JOURNAL_RULES: readonly ((end: BootEnd, evidence: RebootEvidence) =
   stall,
 ]
 
-/** What only fits an end that was seen is a guess where the end is missing. */
+/** Returns the confidence of circumstantial evidence, which is lower if the end of the log is missing. */
 function fits({ endMissing }: BootEnd): Confidence {
   return endMissing ? 'possible' : 'probable'
 }
 
-/** A clean end says so with its last lines. The watchdog's `did not stop` stands there as well: systemd takes it over. */
+/**
+ * Detects a clean stop from the last lines. `watchdog did not stop` appears then too, because systemd takes the device
+ * over.
+ */
 function clean(end: BootEnd, { current, also }: RebootEvidence): Finding | undefined {
   const stopped = atTheVeryEnd(end, last(end.clues, 'journal-stopped'))
   const target = last(end.clues, 'rebooting', 'powering-off')
   const stands = target !== undefined && (end.beforeEndMs(target) ?? Infinity) < FENCE_WITHIN_MS
-  // rsyslog is stopped long before systemd reaches its target: a syslog ends with that, and the request for a reboot.
+  // rsyslog stops long before systemd reaches its target, so a syslog ends with the reboot request and rsyslog's exit.
   const syslog = atTheVeryEnd(end, last(end.clues, 'syslog-stopped'))
   const isInOrder = stands && (target.line.identifier === 'systemd' || syslog !== undefined)
   if (stopped === undefined && !isInOrder) return undefined
@@ -52,7 +55,7 @@ function clean(end: BootEnd, { current, also }: RebootEvidence): Finding | undef
   return { cause: 'update', confidence, lines: [...lines, shown] }
 }
 
-/** A journald that is only restarted says the same, and its successor writes on. */
+/** Accepts a clue only among the last lines, because a restart of journald logs the same message and then continues. */
 function atTheVeryEnd({ lines }: BootEnd, clue: Clue | undefined): Clue | undefined {
   return clue !== undefined && lines.length - clue.index <= MAX_LAST_LINES ? clue : undefined
 }
@@ -60,7 +63,7 @@ function atTheVeryEnd({ lines }: BootEnd, clue: Clue | undefined): Clue | undefi
 const versionOf = (clue: Clue | undefined) => clue?.line.message.split(' ')[2]
 
 function wordsOfTheKernel(end: BootEnd): Finding | undefined {
-  // Nothing follows these: in a record that goes on, somebody else wrote them.
+  // The kernel logs nothing after these messages. If the log continues, they came from another source.
   const words = end.clues.filter((clue) => (end.beforeEndMs(clue) ?? 0) < FENCE_WITHIN_MS)
   const panic = last(words, 'panic')
   if (panic !== undefined) return { cause: 'panic', confidence: 'certain', lines: proof(end, panic) }
@@ -68,10 +71,10 @@ function wordsOfTheKernel(end: BootEnd): Finding | undefined {
   return reset && { cause: 'hard-reset', confidence: 'certain', lines: proof(end, reset) }
 }
 
-/** What watchdog-mux said at the very end. */
+/** Detects a self-fence from the last messages of watchdog-mux. */
 function fence(end: BootEnd): Finding | undefined {
   const { clues } = end
-  // A mux that was restarted has nothing to do with what the one before it said.
+  // Ignore the messages from before the last restart of watchdog-mux.
   const since = last(clues, 'mux-started')?.index ?? -1
   const recent = clues.filter((clue) => clue.index > since && (end.beforeEndMs(clue) ?? Infinity) < FENCE_WITHIN_MS)
   const quorum = lostQuorum(end)
@@ -90,7 +93,7 @@ function fence(end: BootEnd): Finding | undefined {
   return { cause, confidence: fits(end), lines: proof(end, quorum, warned) }
 }
 
-/** watchdog-mux ended with the device open, or the device fired. */
+/** Detects that watchdog-mux exited with the device open, or that the device fired. */
 function muxEnded(end: BootEnd, recent: readonly Clue[]): Finding | undefined {
   const exit = last(recent, 'mux-exit-active')
   if (exit !== undefined) {
@@ -109,7 +112,9 @@ function muxEnded(end: BootEnd, recent: readonly Clue[]): Finding | undefined {
   return { cause: 'watchdog-reset', confidence: fits(end), lines: proof(end, open) }
 }
 
-/** The kernel says so at a clean end, too, and then only the others tell the two apart: kern.log lacks them. */
+/**
+ * Reports whether a log has only kernel lines, as kern.log does. `did not stop` could then also be from a clean stop.
+ */
 function isOfKernelAlone({ lines }: BootEnd): boolean {
   return lines.every((text) => (parseLine(text)?.identifier ?? KERNEL) === KERNEL)
 }
@@ -120,7 +125,10 @@ function lostQuorum({ clues }: BootEnd): Clue | undefined {
   return lost !== undefined && (back === undefined || back.index < lost.index) ? lost : undefined
 }
 
-/** An older watchdog-mux syncs no word of an expiry: quorum lost a minute before, with HA active, is all that is left. */
+/**
+ * Infers a self-fence from a recent quorum loss with HA active. Older versions of watchdog-mux do not sync the expiry
+ * message.
+ */
 function unloggedFence(end: BootEnd, { also }: RebootEvidence): Finding | undefined {
   const quorum = lostQuorum(end)
   if (quorum === undefined || (end.beforeEndMs(quorum) ?? Infinity) > QUORUM_TO_RESET_MS) return undefined
@@ -130,8 +138,7 @@ function unloggedFence(end: BootEnd, { also }: RebootEvidence): Finding | undefi
 }
 
 /**
- * The LRM had opened the watchdog and not closed it again, as far as the record goes. That of a CRM resets nothing when
- * quorum is lost.
+ * Reports whether the log shows that the LRM left its watchdog open. The CRM's watchdog does not fire on quorum loss.
  */
 export function watchdogWasOpen({ clues }: BootEnd): boolean {
   const ofLrm = clues.filter(({ line }) => line.identifier === 'pve-ha-lrm')

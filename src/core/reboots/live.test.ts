@@ -6,8 +6,8 @@ const WARNED = at('watchdog-mux[134]', 'client (PID 144) watchdog is about to ex
 const LOST = at('pve-ha-lrm[144]', "lost lock 'ha_agent_pve3_lock - cfs lock update failed - Permission denied")
 const ACTIVE = at('pve-ha-lrm[144]', 'watchdog active')
 
-describe('the journal of a living node', () => {
-  it('counts down to a fence, and says what is left', () => {
+describe('the journal of a running node', () => {
+  it('a fence countdown is detected, with the time that is left', () => {
     expect(liveSigns('pve3', [LOST]).fence?.sentence).toBe(
       'pve3: HA has lost its lock. Unless it regains the lock, the node resets itself in about a minute.',
     )
@@ -20,13 +20,13 @@ describe('the journal of a living node', () => {
     expect(liveSigns('pve3', [WARNED, expired]).fence?.sentence).toContain('within seconds')
   })
 
-  it('ends the count down where HA is healthy again', () => {
+  it('a fence countdown ends when HA is healthy again', () => {
     expect(liveSigns('pve3', [WARNED, ACTIVE])).toEqual({ fenceOver: true })
     expect(liveSigns('pve3', [ACTIVE, WARNED]).fence).toBeDefined()
     expect(liveSigns('pve3', [at('sshd[1]', 'Invalid user client (PID 144) watchdog is about to expire')])).toEqual({})
   })
 
-  it('takes a manager that loses its own lock for no danger: it closes its watchdog and resets nothing', () => {
+  it('an HA manager that loses its lock is no danger, because it closes its watchdog', () => {
     const crm = (text: string) => `2026-12-18T00:27:16.478131+0000 pve1 pve-ha-crm[159]: ${text}`
     const lost = [
       crm("lost lock 'ha_manager_lock - cfs lock update failed - Permission denied"),
@@ -34,11 +34,11 @@ describe('the journal of a living node', () => {
       crm('status change lost_manager_lock => wait_for_quorum'),
     ]
     expect(liveSigns('pve1', lost)).toEqual({})
-    // Nor does it save a node whose LRM has lost its own.
+    // The manager also cannot save a node whose LRM has lost its lock.
     expect(liveSigns('pve1', [LOST, ...lost, crm('watchdog closed (disabled)')]).fence?.line).toBe(LOST)
   })
 
-  it('takes a lock that is back at once, and a watchdog that was fed in time, as recovery', () => {
+  it('a regained lock, or a watchdog that is fed in time, counts as recovery', () => {
     const back = at('pve-ha-lrm[144]', "successfully acquired lock 'ha_agent_pve3_lock'")
     expect(liveSigns('pve3', [LOST, back])).toEqual({ fenceOver: true })
     const away = at('pve-ha-lrm[144]', 'status change active => lost_agent_lock')
@@ -50,14 +50,14 @@ describe('the journal of a living node', () => {
     expect(liveSigns('pve3', [WARNED, fed])).toEqual({ fenceOver: true })
   })
 
-  it('lets nothing that HA says end what watchdog-mux has given up', () => {
+  it('no HA message ends a countdown after watchdog-mux has stopped feeding the device', () => {
     const expired = at('watchdog-mux[134]', 'client (PID 144) watchdog expired - disable watchdog updates')
     expect(liveSigns('pve3', [expired, ACTIVE]).fence).toMatchObject({ line: expired, isCertain: true })
     const restart = at('watchdog-mux[900]', "Watchdog driver 'Software Watchdog', version 0")
     expect(liveSigns('pve3', [expired, restart])).toEqual({ fenceOver: true, muxRestarted: true })
   })
 
-  it('distinguishes a reboot from a shutdown, and takes what may be either for a shutdown', () => {
+  it('a reboot is distinguished from a shutdown, and an ambiguous stop counts as a shutdown', () => {
     const asked = at('pve-ha-lrm[144]', "got shutdown request with shutdown policy 'conditional'")
     const stops = at('pve-ha-lrm[144]', 'shutdown LRM, stop all services')
     expect(liveSigns('pve3', [at('systemd-logind[61]', 'System is rebooting.'), asked, stops]).stop?.kind).toBe(

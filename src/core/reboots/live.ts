@@ -1,32 +1,32 @@
 import { type Clue, cluesIn, last } from './clues.ts'
 import type { ClueKind } from './patterns.ts'
 
-/** What the journal of a living node says that is about to happen to it. */
+/** The signs of an imminent reset or shutdown in the journal of a running node. */
 export type LiveSigns = {
-  /** Its watchdog will reset it unless HA feeds it again. */
+  /** This is set if the node's watchdog will reset it unless HA resumes feeding it. */
   readonly fence?: FenceSign
-  /** HA was seen to be healthy again after the last such sign. */
+  /** True if HA was healthy again after the last sign of a reset. */
   readonly fenceOver?: true
-  /** watchdog-mux was restarted: whatever the one before it had begun is over. */
+  /** True if watchdog-mux was restarted, which cancels any countdown of the previous process. */
   readonly muxRestarted?: true
-  /** It is being stopped cleanly. */
+  /** This is set if the node is being stopped cleanly. */
   readonly stop?: { readonly kind: 'rebooting' | 'shut-down'; readonly line: string }
 }
 
 export type FenceSign = {
   readonly sentence: string
   readonly line: string
-  /** Only where the LRM holds a watchdog: an idle one has nothing that could expire. */
+  /** True if the sign applies only while the LRM holds a watchdog. An idle LRM has none that could expire. */
   readonly ofActiveLrm?: true
-  /** Nothing that HA does stops it any more. */
+  /** True if HA can no longer prevent the reset. */
   readonly isCertain?: true
 }
 
-/** The device is no longer fed, whoever comes back (pve-ha-manager, src/watchdog-mux.c, `update_watchdog`). */
+/** After these messages the device is never fed again (pve-ha-manager, src/watchdog-mux.c, `update_watchdog`). */
 const CERTAIN: readonly ClueKind[] = ['mux-expired', 'mux-client-died', 'mux-exit-active']
 const MUX_RESTART: readonly ClueKind[] = ['mux-started', 'mux-exit-clean']
 
-/** Reads the lines that came since the journal was last looked at, a minute ago at most. */
+/** Examines the journal lines since the last poll, which was at most a minute ago. */
 export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
   const clues = cluesIn(lines)
   const stop = stopOf(clues)
@@ -42,12 +42,12 @@ export function liveSigns(node: string, lines: readonly string[]): LiveSigns {
   }
 }
 
-/** What was said before `end` is over with it. */
+/** Returns the clue unless a later `end` cancels it. */
 function after(clue: Clue | undefined, end: Clue | undefined): Clue | undefined {
   return clue !== undefined && end !== undefined && end.index > clue.index ? undefined : clue
 }
 
-/** That the CRM opens or closes a watchdog of its own says nothing of the LRM's. */
+/** Excludes the CRM's lines, because its watchdog is independent of the LRM's. */
 function isOfLrm({ line }: Clue): boolean {
   return line.identifier !== 'pve-ha-crm'
 }
@@ -61,7 +61,7 @@ function signOf(node: string, danger: Clue): FenceSign {
   }
 }
 
-/** Times: a client has 60 s, is warned of after 50 s, and the device fires 10 s after the last write to it. */
+/** A client expires after 60 s, with a warning at 50 s. The device fires 10 s after the last write to it. */
 function fenceSentence(node: string, { kind }: Clue): string {
   switch (kind) {
     case 'lock-lost':
@@ -74,13 +74,13 @@ function fenceSentence(node: string, { kind }: Clue): string {
 }
 
 function stopOf(clues: readonly Clue[]): LiveSigns['stop'] {
-  // What systemd says goes before what the LRM makes of it: with some policies a reboot is a plain stop for it.
+  // Prefer systemd's message to the LRM's, because some shutdown policies log a reboot as a shutdown.
   const system = last(clues, 'rebooting', 'powering-off')
   if (system !== undefined) {
     return { kind: system.kind === 'rebooting' ? 'rebooting' : 'shut-down', line: system.line.text }
   }
   const lrm = last(clues, 'lrm-reboots', 'lrm-shuts-down', 'shutdown-asked')
   if (lrm === undefined) return undefined
-  // Where it is not reported which: a node that somebody may have switched off is left alone.
+  // If the kind of stop is unknown, assume a shutdown, so that a node that was switched off on purpose is left alone.
   return { kind: lrm.kind === 'lrm-reboots' ? 'rebooting' : 'shut-down', line: lrm.line.text }
 }

@@ -1,6 +1,6 @@
 /**
- * journalctl writes months in the language of whoever calls it, and ssh takes that along. These are the short names of
- * glibc 2.36 (`abmon` in localedata/locales) of the languages that are most spoken around Proxmox VE, January first.
+ * journalctl prints months in the caller's locale, which ssh forwards. These are the abbreviations from glibc 2.36
+ * (`abmon` in localedata/locales) for the languages most common among Proxmox VE users, starting with January.
  */
 const NAMES = [
   'jan january janv jän januar ene gen ian jaan ιαν сту січ янв яну јан sty led xan urt ינו tammi 1月 1월 thg_1 de_gen',
@@ -18,7 +18,7 @@ const NAMES = [
 ]
 const MONTHS = new Map(NAMES.flatMap((names, index) => names.split(' ').map((name) => [name, index + 1] as const)))
 
-/** `Dec`, `déc.`, `дек`, `12月` as 12; undefined for what is not a month in a language that is known here. */
+/** Returns the number of a month, such as 12 for `Dec`, `déc.`, `дек` or `12月`. Returns undefined for unknown names. */
 export function monthOf(word: string): number | undefined {
   return MONTHS.get(word) ?? MONTHS.get(word.normalize('NFC').toLowerCase().replace(/\.$/, '').replace(' ', '_'))
 }

@@ -2,22 +2,22 @@ import { type Clue, cluesIn } from './clues.ts'
 import { betweenMs, lastLine, parseLine } from './journal-line.ts'
 import type { BootRecord, LineSource, ProofLine, RebootEvidence } from './types.ts'
 
-/** Everything that is recorded of the end of one boot, as one list, oldest first. */
+/** All recorded lines from the end of one boot, merged into one list, oldest first. */
 export type BootEnd = {
   readonly lines: readonly string[]
   readonly endMissing: boolean
   readonly clues: readonly Clue[]
   readonly sourceOf: (index: number) => LineSource
-  /** Milliseconds between a clue and the last line; undefined where the clock ran backwards in between. */
+  /** Returns the milliseconds between a clue and the last line, or undefined if the clock went backwards in between. */
   readonly beforeEndMs: (clue: Clue) => number | undefined
 }
 
-/** Lines are written a moment after they were said. */
+/** Lines can be logged slightly out of order. */
 const OUT_OF_ORDER_MS = 1_000
 
 /**
- * What is on the node's disk, and after that what our copy has besides: the last half minute seldom reaches the disk. A
- * copy that ends before the disk's record does adds nothing, and must not be taken for an end. Undefined without a line.
+ * Appends the newer lines of the watchdog's copy to the node's journal, because the last half minute rarely reaches the
+ * disk. A copy that ends earlier than the journal is ignored. Returns undefined if there are no lines.
  */
 export function oneRecord({ previous, copy }: RebootEvidence): BootEnd | undefined {
   const disk = isEmpty(previous) ? undefined : previous
@@ -32,7 +32,7 @@ function isEmpty(record: BootRecord | undefined): boolean {
   return record === undefined || record.lines.length === 0
 }
 
-/** What the copy has after the last line of the disk. */
+/** Returns the lines of the copy that follow the last line on disk. */
 function beyond(disk: readonly string[], copy: readonly string[]): readonly string[] {
   const end = disk.at(-1) ?? ''
   const at = copy.lastIndexOf(end)
@@ -42,7 +42,7 @@ function beyond(disk: readonly string[], copy: readonly string[]): readonly stri
   return copy.filter((text) => {
     const line = parseLine(text)
     const ms = line === undefined ? -1 : betweenMs(diskEnd, line)
-    // Journals that report whole seconds have several lines in the last one.
+    // With timestamps in whole seconds, several lines can share the last second.
     return ms > 0 || (ms === 0 && !disk.includes(text))
   })
 }
@@ -61,7 +61,7 @@ function bootEnd(lines: readonly string[], endMissing: boolean, diskLines: numbe
   }
 }
 
-/** The lines of these clues, with where each was read. */
+/** Returns the lines of these clues, each with its source. */
 export function proof({ sourceOf }: BootEnd, ...clues: readonly (Clue | undefined)[]): ProofLine[] {
   return clues.flatMap((clue) => (clue === undefined ? [] : [{ source: sourceOf(clue.index), text: clue.line.text }]))
 }

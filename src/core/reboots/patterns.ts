@@ -1,6 +1,6 @@
 /**
- * What a line can say about an end. Who says it counts as much as what: a login name or a guest's console may hold any
- * of these words.
+ * The kinds of evidence that a log line can give about the end of a boot. Patterns also check the program that logged
+ * the line, because a login name or a guest's console can contain the same text.
  */
 export type ClueKind =
   | 'quorum-lost'
@@ -46,14 +46,17 @@ export type Pattern = { readonly kind: ClueKind; readonly by: RegExp; readonly s
 
 export const KERNEL = 'kernel'
 
-/** Words of corosync 3, pmxcfs, pve-ha-manager 3 to 5, watchdog-mux 4 and 5, systemd 247 and later, and the kernel. */
+/**
+ * The messages of corosync 3, pmxcfs, pve-ha-manager 3 to 5, watchdog-mux 4 and 5, systemd 247 and later, and the
+ * kernel.
+ */
 export const PATTERNS: readonly Pattern[] = [
   { kind: 'quorum-lost', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the non-primary component/ },
   { kind: 'quorum-lost', by: /^pmxcfs$/, says: /^\[status\] notice: node lost quorum$/ },
   { kind: 'quorum-back', by: /^corosync$/, says: /^\s*\[QUORUM\] This node is within the primary component/ },
   { kind: 'quorum-back', by: /^pmxcfs$/, says: /^\[status\] notice: node has quorum$/ },
-  // Of the LRM alone: a CRM that loses `ha_manager_lock` closes its watchdog at once, and nothing resets the node
-  // (pve-ha-manager, PVE/HA/CRM.pm, `lost_manager_lock`; the same from 3.6.1 to 5.2.0).
+  // Only the LRM counts. A CRM that loses `ha_manager_lock` closes its watchdog at once, so the node is not reset
+  // (pve-ha-manager 3.6.1 to 5.2.0, PVE/HA/CRM.pm, `lost_manager_lock`).
   { kind: 'lock-lost', by: /^pve-ha-lrm$/, says: /^(?:lost lock 'ha_agent_|status change \w+ => lost_agent_lock$)/ },
   {
     kind: 'lock-back',
@@ -118,8 +121,8 @@ export const PATTERNS: readonly Pattern[] = [
     says: /^(?:EXT4-fs \(\S+\): (?:recovery complete|INFO: recovery required)|XFS \(\S+\): (?:Starting|Ending) recovery|BTRFS info \(device \S+\): start tree-log replay|FAT-fs \(\S+\): Volume was not properly unmounted)/,
   },
   { kind: 'recovered-disk', by: /^systemd-fsck$/, says: /(?:: recovering journal$|not properly unmounted)/ },
-  // The status of a bank: its first digit says whether the error was left uncorrected (2) and was meant to be reported
-  // (1); firmware leaves others behind at every start (Linux 6.14, arch/x86/include/asm/mce.h, MCI_STATUS_UC and _EN).
+  // The first digit of a bank's status shows whether the error was uncorrected (2) and enabled for reporting (1).
+  // Firmware leaves other entries at every start (Linux 6.14, arch/x86/include/asm/mce.h, MCI_STATUS_UC and _EN).
   {
     kind: 'hardware-failed',
     by: /^kernel$/,
@@ -138,7 +141,7 @@ export const PATTERNS: readonly Pattern[] = [
   {
     kind: 'hardware-logged',
     by: /^kernel$/,
-    // Linux 6.14, drivers/acpi/apei/bert.c: what the firmware kept of the boot before.
+    // BERT holds the errors that the firmware saved from the previous boot (Linux 6.14, drivers/acpi/apei/bert.c).
     says: /^(?:mce: \[Hardware Error\]: Machine check events logged|BERT: Error records from previous boot:)/,
   },
   {
@@ -147,7 +150,7 @@ export const PATTERNS: readonly Pattern[] = [
     says: /corrupted or uncleanly shut down, renaming and replacing/,
   },
   { kind: 'pstore', by: /^systemd-pstore$/, says: /^PStore dmesg-\S+ moved to / },
-  // What the package for nodes has read in pstore (deploy/node/lib/witnesses.sh).
+  // The node package logs these lines after it reads pstore (deploy/node/lib/witnesses.sh).
   { kind: 'pstore-panic', by: /^proxmox-watchdog-node$/, says: /^pstore: Kernel panic - not syncing/ },
   { kind: 'pstore-softdog', by: /^proxmox-watchdog-node$/, says: /^pstore: softdog: Initiating system reboot/ },
   { kind: 'kernel-version', by: /^kernel$/, says: /^Linux version \S+/ },

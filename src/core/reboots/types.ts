@@ -1,4 +1,4 @@
-/** Every answer to "why did it reboot". Stable: also a label and part of events. */
+/** All causes of a reboot. The keys are stable, because they appear in labels and events. */
 export const REBOOT_CAUSES = {
   'quorum-loss-fence': 'It lost quorum while HA was active, and its watchdog reset it (self-fence).',
   'ha-client-expired':
@@ -22,12 +22,14 @@ export const REBOOT_CAUSES = {
 } as const satisfies Record<string, string>
 export type RebootCause = keyof typeof REBOOT_CAUSES
 
-/** `certain`: the record itself says it. `probable`: it fits, and nothing fits better. `possible`: a guess worth a look. */
+/**
+ * `certain` means that the logs state the cause, `probable` that it is the best fit, and `possible` that it is a guess.
+ */
 export type Confidence = 'certain' | 'probable' | 'possible'
 
 export type LineSource = 'previous' | 'current' | 'copy' | 'netconsole' | 'peers' | 'watchdog'
 
-/** A line that shows it, as it was recorded, with where it was read. */
+/** A log line that supports the verdict, quoted verbatim, with its source. */
 export type ProofLine = { readonly source: LineSource; readonly text: string }
 
 export type Finding = {
@@ -39,52 +41,54 @@ export type Finding = {
 export type RebootVerdict = {
   readonly cause: RebootCause
   readonly confidence: Confidence
-  /** One or two sentences for people. */
+  /** A short explanation for users. */
   readonly sentence: string
   readonly lines: readonly ProofLine[]
-  /** Evidence that there is not, and that would have made it certain or told causes apart. */
+  /** The missing evidence that would have confirmed the cause or ruled out others. */
   readonly missing: readonly string[]
-  /** With `abrupt-undetermined`: what all leaves this record. */
+  /** For `abrupt-undetermined`, all causes that fit the logs. */
   readonly couldBe: readonly RebootCause[]
-  /** Why it was dead or down before its power was cut, where that is recorded. */
+  /** The reason why the node was already down before its power was cut, if the logs show it. */
   readonly before?: RebootCause
 }
 
-/** Journal lines of one boot, oldest first. */
+/** The journal lines of one boot, oldest first. */
 export type BootRecord = {
   readonly lines: readonly string[]
-  /** The end of the boot is not in it: it was cut off while it was read, or is a copy that stops before. */
+  /** True if the end of the boot is missing, because reading was cut short or the copy stops earlier. */
   readonly endMissing: boolean
 }
 
-/** What others know about the same minutes. Whatever is not configured says nothing. */
+/** Evidence from other sources about the time of the reboot. Sources that are not configured are omitted. */
 export type Corroboration = {
-  /** We turned its outlet off between its last sign of life and its return: power operation and reason. */
+  /** The power operation, if the watchdog cut the node's power between its last reply and its return. */
   readonly ownCycle?: { readonly operation: string; readonly reason: string }
-  /** A person turned its outlet off, or the strip lost its power. */
+  /** This is set if a person turned the node's outlet off or the strip lost power. */
   readonly outletOff?: string
-  /** What a UPS recorded, such as `ups1 shut its load off`. */
+  /** The relevant UPS event, such as `ups1 shut its load off`. */
   readonly upsLost?: string
-  /** What its management controller recorded, such as `Power Button pressed, Hard reset`. */
+  /** The relevant event of the management controller, such as `Power Button pressed, Hard reset`. */
   readonly controller?: string
-  /** Other machines that died in the same half minute. */
+  /** The other hosts that went down within the same half minute. */
   readonly diedTogether?: readonly string[]
-  /** Whether HA was active on it when it was last seen; undefined where that is not known. */
+  /** Whether HA was active on the node when it was last seen. Undefined if unknown. */
   readonly haActive?: boolean
-  /** Kernel releases as the API reported them, such as `6.14.8-2-pve`: the end of a journal does not hold its start. */
+  /**
+   * The kernel releases from the API, such as `6.14.8-2-pve`. They are needed because a journal tail lacks the version.
+   */
   readonly kernels?: { readonly before: string; readonly after: string }
-  /** What the survivors' HA manager said of it. */
+  /** The lines that the HA manager on the surviving nodes logged about this node. */
   readonly peerLines?: readonly string[]
-  /** Lines of netconsole since a minute before it stopped responding; undefined where none is received from it. */
+  /** The netconsole lines from a minute before the node stopped responding onward. Undefined if it sends none. */
   readonly netconsole?: readonly string[]
 }
 
 export type RebootEvidence = {
   readonly node: string
   readonly previous?: BootRecord
-  /** The start of the present boot. */
+  /** The start of the current boot. */
   readonly current?: BootRecord
-  /** Our own copy of the end of the previous boot, which may hold lines that never reached its disk. */
+  /** The watchdog's copy of the end of the previous boot, which may include lines that never reached the disk. */
   readonly copy?: BootRecord
   readonly also: Corroboration
 }

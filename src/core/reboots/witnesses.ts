@@ -7,14 +7,16 @@ const WORDS: readonly (readonly [ClueKind, RebootCause, Confidence])[] = [
   ['panic', 'panic', 'certain'],
   ['sysrq-reset', 'hard-reset', 'certain'],
   ['softdog-fired', 'watchdog-reset', 'certain'],
-  // `reboot -f` says the same, and nothing was stopped before it.
+  // `reboot -f` logs the same message without stopping anything first, so this is only probable.
   ['kernel-restarts', 'clean-reboot', 'probable'],
   ['kernel-powers-off', 'clean-shutdown', 'probable'],
   ['stall', 'host-stall', 'probable'],
   ['device-not-stopped', 'watchdog-reset', 'probable'],
 ]
 
-/** The kernel's last words by UDP leave the machine before its reset, which its journal may not. */
+/**
+ * Finds the cause in netconsole, which sends the kernel's last messages by UDP even if they never reach the journal.
+ */
 export function fromNetconsole({ also }: RebootEvidence): Finding | undefined {
   const clues = netconsoleClues(also.netconsole ?? [])
   for (const [kind, cause, confidence] of WORDS) {
@@ -24,7 +26,7 @@ export function fromNetconsole({ also }: RebootEvidence): Finding | undefined {
   return undefined
 }
 
-/** What others saw of the same minutes, where the node itself recorded nothing. */
+/** Finds the cause in the records of outlets, UPSes, controllers and other hosts, for when the node logged none. */
 export function corroborated({ also, previous, copy }: RebootEvidence): Finding | undefined {
   if (previous === undefined && copy === undefined && also.netconsole === undefined) return undefined
   const finding = (cause: RebootCause, confidence: Confidence, text: string): Finding => {
@@ -38,7 +40,10 @@ export function corroborated({ also, previous, copy }: RebootEvidence): Finding 
   return finding('power-loss', 'probable', `Went down within the same 30 s: ${together.join(', ')}.`)
 }
 
-/** What the next boot finds of the one before, it finds at its start: later it speaks of itself, or mounts a snapshot. */
+/**
+ * Evidence about the previous boot appears early in the next one. Later lines are about that boot or a mounted
+ * snapshot.
+ */
 const FOUND_WITHIN_MS = 120_000
 
 export function foundByNextBoot({ current }: RebootEvidence): readonly Clue[] {
@@ -51,7 +56,7 @@ export function foundByNextBoot({ current }: RebootEvidence): readonly Clue[] {
   })
 }
 
-/** The kernel's last words, as the package on the node found them in pstore at the next boot. */
+/** Finds the cause in the kernel's last messages, which the node package reads from pstore at the next boot. */
 export function fromPstore(evidence: RebootEvidence): Finding | undefined {
   const clue = last(foundByNextBoot(evidence), 'pstore-panic', 'pstore-softdog')
   if (clue === undefined) return undefined
@@ -59,7 +64,7 @@ export function fromPstore(evidence: RebootEvidence): Finding | undefined {
   return { cause, confidence: 'certain', lines: [{ source: 'current', text: clue.line.text }] }
 }
 
-/** Errors of the hardware outlive a reset in the processor (machine checks) and in the firmware (BERT). */
+/** Detects hardware errors, which survive a reset in the processor (machine checks) and in the firmware (BERT). */
 export function hardwareFailed(evidence: RebootEvidence): Finding | undefined {
   const clues = foundByNextBoot(evidence)
   const failed = last(clues, 'hardware-failed')
@@ -68,14 +73,17 @@ export function hardwareFailed(evidence: RebootEvidence): Finding | undefined {
     return clue === undefined ? [] : [{ source: 'current' as const, text: clue.line.text }]
   })
   if (failed !== undefined) return { cause: 'hardware-error', confidence: 'probable', lines: shown }
-  // Corrected errors reset nothing.
+  // Corrected errors do not cause a reset.
   if (logged === undefined || last(clues, 'hardware-harmless') !== undefined) return undefined
   return { cause: 'hardware-error', confidence: 'possible', lines: shown }
 }
 
 const FENCED = /fencing: acknowledged - got agent lock for node '/
 
-/** That the survivors had to take its lock over says that HA was active on it, not what it died of. */
+/**
+ * Returns the line in which the peers took over the node's lock. It shows that HA was active, but not why the node
+ * died.
+ */
 export function fencedByPeers({ also }: RebootEvidence): ProofLine | undefined {
   const text = also.peerLines?.find((line) => FENCED.test(line))
   return text === undefined ? undefined : { source: 'peers', text }

@@ -14,15 +14,15 @@ const read = (name: string): Situation => JSON.parse(readFileSync(new URL(`${nam
 const shown = ({ severity, code, cluster, node, sentence, remedy }: Finding) =>
   `${severity} ${code}${node === undefined ? '' : ` ${cluster}/${node}`}\n  ${sentence}\n  ${remedy}\n`
 
-describe('situation in, findings out', () => {
-  it.each(names)('%s', async (name) => {
+describe('audit', () => {
+  it.each(names)('the audit of %s matches its golden file', async (name) => {
     const situation = read(name)
     const findings = audit(inputOf(situation))
     const text = `${situation.about}\nThe worst: ${worst(findings) ?? 'nothing'}\n\n${findings.map(shown).join('\n')}`
     await expect(text).toMatchFileSnapshot(new URL(`${name}.txt`, FOLDER).pathname)
   })
 
-  it('every code is found in one of them', () => {
+  it('every audit code appears in at least one golden case', () => {
     const found = new Set(names.flatMap((name) => audit(inputOf(read(name))).map(({ code }) => code)))
     const never = Object.keys(AUDIT_CODES).filter((code) => !found.has(code as keyof typeof AUDIT_CODES))
     expect(never).toEqual([])

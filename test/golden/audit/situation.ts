@@ -7,28 +7,28 @@ import type { InsideFacts } from '../../../src/core/node-watchdog/inside.ts'
 import { inside } from '../../../src/core/node-watchdog/testing/sights.ts'
 import type { DisarmRow } from '../../../src/core/state/features/disarm.ts'
 
-/** One file of this folder: what differs from a home lab that was installed yesterday and in which HA is not used. */
+/** One test case. It lists the differences from a freshly installed home lab that does not use HA. */
 export type Situation = {
-  /** What it is about, for who reads the file. */
+  /** A description of the case for the reader. */
   readonly about: string
   readonly nodes?: readonly string[]
   readonly specs?: LabSpec['specs']
   readonly qdevice?: 'connected' | 'failed'
   readonly ha?: Partial<HaStatus>
-  /** Nodes with active HA. */
+  /** The nodes with active HA. */
   readonly active?: readonly string[]
-  /** Guests with an address. */
+  /** The guests that have an address. */
   readonly guests?: Readonly<Record<string, { readonly node: string; readonly address: string }>>
-  /** Only what differs from a fresh node; null: not looked at from inside. */
+  /** The differences from a fresh node, or null if the node was not inspected over SSH. */
   readonly inside?: Readonly<Record<string, Partial<InsideFacts> | null>>
-  /** Lines of the journal; null: it cannot be read. */
+  /** The journal lines, or null if the journal cannot be read. */
   readonly journals?: Readonly<Record<string, readonly string[] | null>>
   readonly endpoints?: readonly AuditedEndpoint[]
   readonly permissions?: Readonly<Record<string, readonly string[]>>
   readonly features?: AuditInput['clusters'][number]['features']
   readonly disarmed?: readonly DisarmRow[]
   readonly upsStages?: AuditInput['clusters'][number]['upsStages']
-  /** By the number of one of `guests`. */
+  /** The keys are the VMIDs of entries in `guests`. */
   readonly guestWatchdogs?: Readonly<Record<string, Omit<AuditedGuest, 'guest'>>>
   readonly path?: Partial<OwnPath>
 }

@@ -10,8 +10,9 @@ import {
 } from '../../../src/core/reboots/types.ts'
 
 /**
- * Each folder is one reboot: `prev.txt` and `cur.txt` are journals, `copy.txt` our own copy of the end of the previous
- * one, `also.json` what others know. The answer is compared with `verdict.txt`; `UPDATE_GOLDEN=1` writes it again.
+ * Each folder describes one reboot. `prev.txt` and `cur.txt` are the journals, `copy.txt` is the watchdog's copy of the
+ * end of the previous one, and `also.json` holds evidence from other sources. The result is compared with
+ * `verdict.txt`, which `UPDATE_GOLDEN=1` rewrites.
  */
 const folder = import.meta.dirname
 const cases = readdirSync(folder, { withFileTypes: true })
@@ -57,13 +58,13 @@ function text(verdict: RebootVerdict): string {
   return `${lines.join('\n')}\n`
 }
 
-describe('why did it reboot', () => {
-  it('has a case for every cause', () => {
+describe('reboot classification', () => {
+  it('every reboot cause has a golden case', () => {
     const causes = new Set(cases.map((name) => verdictOf(name).cause))
     expect([...causes].sort()).toEqual(Object.keys(REBOOT_CAUSES).sort())
   })
 
-  it('never takes words for more than they say', () => {
+  it('the classifier never reads more into a log line than it proves', () => {
     const lookalikes = cases.filter((name) => name.startsWith('lookalike-'))
     expect(lookalikes.length).toBeGreaterThan(12)
     for (const name of lookalikes) {
@@ -71,7 +72,7 @@ describe('why did it reboot', () => {
     }
   })
 
-  it.each(cases)('%s', (name) => {
+  it.each(cases)('the verdict for %s matches its golden file', (name) => {
     const actual = text(verdictOf(name))
     const expectedFile = join(folder, name, 'verdict.txt')
     if (process.env.UPDATE_GOLDEN === '1') writeFileSync(expectedFile, actual)

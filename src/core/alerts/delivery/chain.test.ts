@@ -13,8 +13,8 @@ const receiver = (more: Partial<ReceiverPolicy> = {}): ReceiverPolicy => ({
 const all = () => true
 const not = (gone: string) => (channel: string) => channel !== gone
 
-describe('the channels of a chain', () => {
-  test('are those of the steps, each by its first', () => {
+describe('escalation chains', () => {
+  test('a channel that appears in several steps is notified once, at its earliest step', () => {
     expect(postsOf(receiver(), 0, 0, all)).toEqual([
       { channel: 'chat', step: 0 },
       { channel: 'mail', step: 0 },
@@ -27,7 +27,7 @@ describe('the channels of a chain', () => {
     expect(postsOf(receiver(), 0, 9, not('chat')).map(({ channel }) => channel)).toEqual(['mail', 'phone', 'siren'])
   })
 
-  test('begin with the first step, with all for an emergency, and as far as the begin went for an end', () => {
+  test('a chain starts with its first step, with all steps for an emergency, and with the steps reached for a resolution', () => {
     expect(firstLast(receiver(), 'critical', 0)).toBe(0)
     expect(firstLast(receiver({ criticalAllAtOnce: true }), 'critical', 0)).toBe(2)
     expect(firstLast(receiver({ criticalAllAtOnce: true }), 'warning', 0)).toBe(0)
@@ -36,7 +36,7 @@ describe('the channels of a chain', () => {
     expect(firstLast(receiver(), 'warning', 9)).toBe(2)
   })
 
-  test('go on with the next step that has one', () => {
+  test('a chain continues with the next step that has a configured channel', () => {
     expect(stepAfter(receiver(), 0, all)).toBe(1)
     expect(stepAfter(receiver(), 0, not('phone'))).toBe(2)
     expect(stepAfter(receiver(), 2, all)).toBeUndefined()
@@ -71,7 +71,7 @@ const view = (deliveries: Delivery[], more: Partial<ChainView> = {}): ChainView 
 const LATER = { nowMs: 300_000 }
 const LAST = { nextStep: undefined, notification: notification({ step: 2, nextStepMs: undefined }) }
 
-describe('what becomes of a notification', () => {
+describe('the next move of a notification', () => {
   test.each<[string, ChainView, ReturnType<typeof moveOf>]>([
     ['it waits while it is on its way', view([delivery('queued')]), 'wait'],
     ['one channel that has it is enough', view([delivery('delivered'), delivery('queued', 'mail')]), 'confirmed'],
@@ -108,7 +108,7 @@ describe('what becomes of a notification', () => {
       'wait',
     ],
     ['an earlier step may still deliver it', view([delivery('queued'), delivery('dead', 'siren', 2)], LAST), 'wait'],
-  ])('%s', (_, given, expected) => {
+  ])('an open notification takes the expected step: %s', (_, given, expected) => {
     expect(moveOf(given)).toBe(expected)
   })
 })

@@ -1,12 +1,12 @@
 import type { AlertSeverity, Delivery, Notification } from '../../alert-catalog/types.ts'
 import type { ReceiverPolicy } from '../policy.ts'
 
-/** A channel that is to be given a message, and the step of the chain that it stands in. */
+/** A channel that should receive a message, and its step in the escalation chain. */
 export type Post = { readonly channel: string; readonly step: number }
 
 /**
- * The channels of the steps from `from` to `to`, each once, by its earliest step. Channels that are not configured are
- * left out.
+ * Returns the channels of the steps `from` to `to`. Each channel appears once, with its earliest step. Channels that
+ * are not configured are skipped.
  */
 export function postsOf(
   receiver: ReceiverPolicy,
@@ -24,8 +24,8 @@ export function postsOf(
 }
 
 /**
- * The last step that is begun with: the first one; all where that is wanted for what is critical, and for every emergency;
- * and for an end as many as were notified of the begin.
+ * Returns the last of the steps that are notified immediately, which is normally the first step. Emergencies go to all
+ * steps, as do critical alerts with `criticalAllAtOnce`. A resolution goes to all steps that the firing alert reached.
  */
 export function firstLast(receiver: ReceiverPolicy, severity: AlertSeverity, reachedStep: number): number {
   const last = receiver.chain.length - 1
@@ -34,7 +34,7 @@ export function firstLast(receiver: ReceiverPolicy, severity: AlertSeverity, rea
   return Math.min(last, Math.max(0, reachedStep))
 }
 
-/** The next step with a channel that is there; undefined where there is none. */
+/** Returns the next step that has a configured channel, or undefined if there is none. */
 export function stepAfter(
   receiver: ReceiverPolicy | undefined,
   step: number,
@@ -49,24 +49,24 @@ export function stepAfter(
 
 export type ChainView = {
   readonly notification: Notification
-  /** All that were made for it. */
+  /** All deliveries that were created for the notification. */
   readonly deliveries: readonly Delivery[]
-  /** The step after the one that has the word, where there is one. */
+  /** The step after the current one, if any. */
   readonly nextStep: number | undefined
-  /** Whether a channel only hands on to Alertmanager: its word is nobody's. */
+  /** Reports whether a channel only forwards to Alertmanager, in which case a delivery does not confirm anything. */
   readonly loops: (channel: string) => boolean
-  /** A channel of the chain has it by another receiver's notification. */
+  /** True if a channel of the chain already received these events through another receiver's notification. */
   readonly elsewhere: boolean
-  /** Something that it reports still fires, nobody acknowledged it, and the chain ends with a person's word only. */
+  /** True if the chain requires an acknowledgement and an alert is still firing without one. */
   readonly waitsForPerson: boolean
-  /** People have acknowledged all that it reports. */
+  /** True if every alert in the notification has been acknowledged. */
   readonly acknowledged: boolean
   readonly nowMs: number
 }
 
 export type ChainMove = 'wait' | 'confirmed' | 'next-step' | 'exhausted'
 
-/** What becomes of a notification that is open. */
+/** Decides what happens next to an open notification. */
 export function moveOf(view: ChainView): ChainMove {
   const { notification, deliveries, nextStep, loops, nowMs } = view
   const arrived = view.elsewhere || deliveries.some((delivery) => hasArrived(delivery) && !loops(delivery.channel))
@@ -78,7 +78,7 @@ export function moveOf(view: ChainView): ChainMove {
   return lost && current.some(({ state }) => state === 'dead') ? 'next-step' : 'wait'
 }
 
-/** `dropped`: the other relay delivered it, or nobody needs it any more. */
+/** A `dropped` delivery counts as arrived, because the other relay delivered it or it is no longer needed. */
 export function hasArrived({ state }: Delivery): boolean {
   return state === 'delivered' || state === 'merged' || state === 'dropped'
 }

@@ -23,8 +23,8 @@ const delivery = { id: 12, createdMs: 1_700_000_000_000, digest: false }
 const message = (...alerts: NotifiedIncident[]) =>
   compose(delivery, alerts, { thread: 't', late: undefined }, { sender: 'watchdog' })
 
-describe('a message', () => {
-  test('links each alert to its card, and one that could not be stored to the overview', () => {
+describe('message composition', () => {
+  test('a message links each alert to its page, and an alert that could not be stored to the overview', () => {
     const speaker = { sender: 'watchdog', pageUrl: 'https://example.org/dog' }
     const { alerts } = compose(
       delivery,
@@ -38,7 +38,7 @@ describe('a message', () => {
     ])
   })
 
-  test('of one alert bears its summary', () => {
+  test('a message with one alert uses its summary as the title', () => {
     const { alerts, ...rest } = message(shown(incident(1)))
     expect(rest).toEqual({
       key: 'd-12-loyw3v28',
@@ -68,7 +68,7 @@ describe('a message', () => {
     ])
   })
 
-  test('leads to the runbook of the owner, for alerts of ours alone', () => {
+  test('a message links to the configured runbook only for built-in alerts', () => {
     const links = (runbook: string) => {
       const alert = shown(incident(1, { annotations: { runbook_url: runbook } }))
       const speaker = { sender: 'watchdog', runbookUrl: 'https://docs.example/runbook' }
@@ -78,7 +78,7 @@ describe('a message', () => {
     expect(links('https://example.org/run')).toBe('https://example.org/run')
   })
 
-  test('says what is so now, not what was so when it was queued', () => {
+  test('a message shows the current state, not the state when it was queued', () => {
     const over = incident(1, { status: 'resolved', endsMs: 2_000 })
     expect(message(shown(over, 'firing'))).toMatchObject({
       status: 'resolved',
@@ -86,18 +86,18 @@ describe('a message', () => {
     })
   })
 
-  test('of several counts them and names the first', () => {
+  test('the title of a message with several alerts counts them and names the first ones', () => {
     expect(message(shown(incident(1)), shown(incident(2))).title).toBe('2 alerts: pve1 is down and pve2 is down')
     const over = incident(3, { status: 'resolved', severity: 'critical', endsMs: 2_000 })
     const mixed = message(shown(incident(1)), shown(incident(2)), shown(over), shown(incident(4)))
     expect(mixed.title).toBe('4 alerts (1 resolved): pve1 is down, pve2 is down and 2 more')
-    // What fires is what counts.
+    // Only the firing alerts determine the status and severity.
     expect(mixed).toMatchObject({ status: 'firing', severity: 'warning' })
     expect(message(shown(over))).toMatchObject({ status: 'resolved', severity: 'critical' })
     expect(message(shown(incident(1, { status: 'notice' }), 'notice'))).toMatchObject({ status: 'notice' })
   })
 
-  test('shows the newest lines of a story that say something to its reader', () => {
+  test('a message shows the latest timeline entries that matter to the reader', () => {
     const story = [
       line('fired', 'pve1 is down'),
       line('sent', 'Delivered by chat.'),
@@ -115,7 +115,7 @@ describe('a message', () => {
     expect(alert?.folded).toBe(3)
   })
 
-  test('has what else is known of an alert', () => {
+  test('a message includes the optional details of an alert', () => {
     const of = incident(1, {
       annotations: { description: 'It is not responding.', runbook_url: 'https://example.org/run' },
       link: 'https://example.org/',
@@ -130,7 +130,7 @@ describe('a message', () => {
     })
   })
 
-  test('may be a digest, late, and in a zone', () => {
+  test('a message can be a digest, be marked as late, and have a time zone', () => {
     const late = 'Delivered 3 h late: it was full.'
     expect(
       compose(
@@ -142,7 +142,7 @@ describe('a message', () => {
     ).toMatchObject({ kind: 'digest', late, timeZone: 'Europe/Berlin' })
   })
 
-  test('has a key and a thread of letters, digits and dashes', () => {
+  test('the key and thread of a message contain only letters, digits and dashes', () => {
     const odd = incident(1, { fingerprint: 'a/b c:', startsMs: -5.5 })
     expect(threadOf(odd)).toMatch(/^[0-9a-zA-Z-]+$/)
     expect(threadOf(incident(1))).toBe(threadOf({ ...incident(9), fingerprint: 'f1' }))

@@ -3,32 +3,32 @@ import { spell } from '../../phrase.ts'
 import { descriptionOf, loudest, summaryOf } from '../incidents/incident.ts'
 import type { Message, MessageAlert } from '../message.ts'
 
-/** One incident in a message, and what happened to it. */
+/** An incident in a message, together with the event that is being reported. */
 export type NotifiedIncident = {
   readonly incident: Incident
   readonly event: AlertEventKind
-  /** The newest lines of its story, oldest first. */
+  /** The most recent timeline entries, oldest first. */
   readonly story: readonly TimelineEntry[]
   readonly folded: number
-  /** Of a message for a channel that keeps alerts as states. */
+  /** This is set only for channels that track alert state, such as Alertmanager. */
   readonly state?: MessageAlert['state']
 }
 
 export type Speaker = {
   readonly sender: string
   readonly timeZone?: string
-  /** Where the project's own pages are to be read, in place of their path within it. */
+  /** The URL of the runbook, which replaces the relative path in built-in alerts. */
   readonly runbookUrl?: string
-  /** The base address of the watchdog's page. */
+  /** The base URL of the watchdog's web interface. */
   readonly pageUrl?: string
 }
 
-/** Lines of a story that a message shows. That it was sent, and where, is of no use to who reads it. */
+/** The kinds of timeline entry that a message shows. Entries about deliveries are of no use to the reader. */
 const SHOWN: readonly TimelineKind[] = ['changed', 'escalated', 'note', 'acknowledged']
 const MAX_LINES = 5
 const MAX_NAMED = 2
 
-/** The message of a delivery, about incidents as they are now. There is at least one. */
+/** Builds the message for a delivery from the current state of its incidents. There must be at least one incident. */
 export function compose(
   delivery: Pick<Delivery, 'id' | 'createdMs' | 'digest'>,
   shown: readonly NotifiedIncident[],
@@ -52,18 +52,18 @@ export function compose(
   }
 }
 
-/** The same for all messages about an incident. */
+/** Returns the thread ID that all messages about an incident share. */
 export function threadOf({ fingerprint, startsMs }: Pick<Incident, 'fingerprint' | 'startsMs'>): string {
   return `i-${fingerprint.replace(/[^0-9a-zA-Z]/g, '-')}-${Math.abs(Math.round(startsMs)).toString(36)}`
 }
 
-/** An alert that could not be stored has no number and no card: the overview says what is wrong. */
+/** An alert that could not be stored has no ID and no detail page, so its link points to the overview. */
 function cardUrl({ id }: Incident, base: string | undefined): string | undefined {
   if (base === undefined) return undefined
   return id > 0 ? `${base}/#/alerts/${id}` : `${base}/`
 }
 
-/** The path of the page that says what to do about alerts of ours. */
+/** The relative path of the runbook for built-in alerts. */
 const OWN_RUNBOOK = 'docs/runbook.md'
 
 function alertOf({ incident, event, story, folded, state }: NotifiedIncident, base: string | undefined): MessageAlert {
@@ -100,7 +100,7 @@ function statusOf(alerts: readonly MessageAlert[]): Message['status'] {
   return alerts.some(({ status }) => status === 'resolved') ? 'resolved' : 'notice'
 }
 
-/** `pve3 is down`, or `5 alerts (2 resolved): pve3 is down, pve4 is down and 3 more`. */
+/** Returns a title such as `pve3 is down` or `5 alerts (2 resolved): pve3 is down, pve4 is down and 3 more`. */
 function titleOf(alerts: readonly MessageAlert[]): string {
   const [only, ...others] = alerts
   if (only === undefined) return 'nothing'
@@ -115,7 +115,7 @@ function titleOf(alerts: readonly MessageAlert[]): string {
 
 const LATE_MS = 300_000
 
-/** A sentence where a message comes much later than it was made: `Delivered 3 h late: the connection failed.` */
+/** Explains the delay if a message is sent long after it was created: `Delivered 3 h late: the connection failed.` */
 export function lateSentence(
   { createdMs, lastError }: Pick<Delivery, 'createdMs' | 'lastError'>,
   nowMs: number,
@@ -131,7 +131,7 @@ const CANARY_TITLES = {
   test: 'Test message: somebody is testing this channel',
 } as const
 
-/** The message of a drill or a test: it holds no alert. `id`: letters and digits; the same is never used twice. */
+/** Builds a drill or test message, which contains no alerts. `id` must be unique and alphanumeric. */
 export function canaryMessage(
   kind: 'drill' | 'test',
   id: string,

@@ -21,7 +21,7 @@ const event = (incident: number, kind: AlertEventKind): AlertEvent => ({
   key: `${incident}:${kind}`,
 })
 
-test('what fires goes before what is over, the loudest first, then digests, then mere changes', () => {
+test('firing alerts are sent first by severity, then resolutions, then digests, then updates', () => {
   const of = (kind: AlertEventKind, severity: 'info' | 'warning' | 'critical' | 'emergency', digest = false) =>
     priorityOf([{ kind, severity }], digest)
   const order = [
@@ -48,7 +48,7 @@ test('what fires goes before what is over, the loudest first, then digests, then
 })
 
 describe('chunks', () => {
-  test('hold at most so many incidents, lose no event and part none from its incident', () => {
+  test('chunks respect the size limit, lose no event, and keep the events of an incident together', () => {
     const events = fc.array(fc.tuple(fc.nat(30), fc.constantFrom<AlertEventKind>('firing', 'resolved', 'escalated')), {
       maxLength: 120,
     })
@@ -67,8 +67,8 @@ describe('chunks', () => {
 
 const byKey = (a: AlertEvent, b: AlertEvent) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0)
 
-describe('what is sent of an incident', () => {
-  test('is the event that says the most', () => {
+describe('event selection', () => {
+  test('a message reports the most important event of each incident', () => {
     const events = [event(1, 'firing'), event(2, 'update'), event(1, 'resolved'), event(2, 'reminder')]
     expect(weightiest(events)).toEqual([event(1, 'resolved'), event(2, 'reminder')])
     expect(weightiest([event(1, 'escalated'), event(1, 'firing')])).toEqual([event(1, 'escalated')])
@@ -84,15 +84,18 @@ describe('what is sent of an incident', () => {
     ['reminder', 'resolved', false, false],
     ['update', 'resolved', true, true],
     ['notice', 'notice', false, true],
-  ])('%s of one that is %s, its end sent: %s -> %s', (kind, status, endIsSent, expected) => {
-    expect(isWorthNotifying(event(1, kind), { status } as Incident, endIsSent)).toBe(expected)
-  })
+  ])(
+    'whether a %s event is sent for a %s incident (resolution sent: %s) is %s',
+    (kind, status, endIsSent, expected) => {
+      expect(isWorthNotifying(event(1, kind), { status } as Incident, endIsSent)).toBe(expected)
+    },
+  )
 })
 
-describe('an edit', () => {
+describe('message edits', () => {
   const shown = (...incidents: number[]) => ({ ref: 'm1', incidents })
 
-  test('is for an end or a change, and never for what fires or gets louder', () => {
+  test('a message is edited for a resolution or update, but never for a new or escalated alert', () => {
     expect(mayEdit([event(1, 'resolved'), event(2, 'update')])).toBe(true)
     for (const kind of ['firing', 'escalated', 'reminder', 'notice'] as const) {
       expect(mayEdit([event(1, 'resolved'), event(1, kind)])).toBe(false)
@@ -101,7 +104,7 @@ describe('an edit', () => {
     expect(onlyUpdates([event(1, 'update'), event(1, 'resolved')])).toBe(false)
   })
 
-  test('is of a message that shows just these incidents', () => {
+  test('a message is edited only if it shows exactly the same incidents', () => {
     const ends = [event(1, 'resolved'), event(2, 'resolved')]
     expect(editOf(ends, () => shown(2, 1))).toBe('m1')
     expect(editOf(ends, () => shown(1, 2, 3))).toBeUndefined()
@@ -112,10 +115,10 @@ describe('an edit', () => {
   })
 })
 
-describe('a message that comes late', () => {
+describe('late messages', () => {
   const lastError = { code: 'unreachable', sentence: 'the connection failed' }
 
-  test('says so, and why', () => {
+  test('a late message states its delay and the reason', () => {
     expect(lateSentence({ createdMs: 0, lastError }, 299_999)).toBeUndefined()
     expect(lateSentence({ createdMs: 0, lastError }, 10_800_000)).toBe('Delivered 3 h late: the connection failed.')
     expect(lateSentence({ createdMs: 0, lastError: { code: 'x', sentence: 'It is full.' } }, 360_000)).toBe(
@@ -125,10 +128,10 @@ describe('a message that comes late', () => {
   })
 })
 
-describe('the rate of a channel', () => {
+describe('channel rate limits', () => {
   const rate = { burst: 3, refillMs: 1_000 }
 
-  test('lets a burst through and then one at a time', () => {
+  test('the rate limit allows a burst and then one message at a time', () => {
     let bucket = fullBucket(rate, 0)
     for (let count = 0; count < 3; count += 1) {
       expect(untilFreeMs(bucket, rate, 0)).toBe(0)
@@ -140,7 +143,7 @@ describe('the rate of a channel', () => {
     expect(untilFreeMs(bucket, rate, 60_000)).toBe(0)
   })
 
-  test('never lets more through than it may, however it is asked', () => {
+  test('the rate limit is never exceeded, whatever the timing of the requests', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(3_000), { maxLength: 100 }), (steps) => {
         let bucket = fullBucket(rate, 0)
@@ -157,7 +160,7 @@ describe('the rate of a channel', () => {
     )
   })
 
-  test('of nonsense is one at a time', () => {
+  test('an invalid rate limit allows one message at a time', () => {
     expect(untilFreeMs(fullBucket({ burst: 0, refillMs: 0 }, 0), { burst: 0, refillMs: 0 }, 0)).toBe(0)
   })
 })

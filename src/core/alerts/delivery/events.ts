@@ -1,9 +1,9 @@
 import type { AlertEvent, AlertEventKind, AlertSeverity, Incident } from '../../alert-catalog/types.ts'
 
-/** What is said of an incident where one message has several events of it: the one that says the most. */
+/** The event kinds in ascending order of importance. A message reports only the most important event per incident. */
 const WEIGHT: readonly AlertEventKind[] = ['update', 'reminder', 'notice', 'firing', 'escalated', 'resolved']
 
-/** One event an incident, in the order in which the incidents first appear. */
+/** Returns the most important event of each incident, in the order in which the incidents first appear. */
 export function weightiest(events: readonly AlertEvent[]): readonly AlertEvent[] {
   const found = new Map<number, AlertEvent>()
   for (const event of events) {
@@ -20,8 +20,8 @@ export function incidentsOf(events: readonly AlertEvent[]): readonly number[] {
 }
 
 /**
- * Whether an event still has something to say: that something fires has not once its end was sent, and a reminder or a
- * mere change has not once it is over.
+ * Reports whether an event is still relevant. A reminder is obsolete once the incident has resolved, and a firing event
+ * is obsolete once the resolution has been sent.
  */
 export function isWorthNotifying(event: AlertEvent, incident: Incident, endIsSent: boolean): boolean {
   if (incident.status !== 'resolved' || event.kind === 'resolved') return true
@@ -29,10 +29,10 @@ export function isWorthNotifying(event: AlertEvent, incident: Incident, endIsSen
   return event.kind === 'update' || !endIsSent
 }
 
-/** More alerts than this make several messages. */
+/** The maximum number of alerts per message. Larger groups are split. */
 export const MAX_ALERTS = 50
 
-/** Events of at most so many incidents a chunk; all events of an incident stay together. */
+/** Splits events into chunks of at most `max` incidents. All events of an incident stay in the same chunk. */
 export function chunksOf(events: readonly AlertEvent[], max = MAX_ALERTS): readonly (readonly AlertEvent[])[] {
   const incidents = incidentsOf(events)
   const place = new Map(incidents.map((incident, index) => [incident, Math.floor(index / max)]))
@@ -49,14 +49,14 @@ export function chunksOf(events: readonly AlertEvent[], max = MAX_ALERTS): reado
   return chunks
 }
 
-/** Lower goes first. What fires by its severity, then what is over, then digests, then mere changes. */
+/** Lower values are sent first: firing alerts by severity, then resolutions, then digests, then updates. */
 const FIRING: Readonly<Record<AlertSeverity, number>> = { emergency: 0, critical: 10, warning: 20, info: 30 }
 const REMINDER = 5
 const RESOLVED = 50
 const DIGEST = 60
 const UPDATE = 70
 
-/** What is at least this urgent is tried at once, even on a channel that is waiting to be tried again. */
+/** Deliveries with this priority or a more urgent one are attempted immediately, even if the channel is backing off. */
 export const URGENT = FIRING.critical
 
 export function priorityOf(
@@ -73,7 +73,7 @@ function priority(kind: AlertEventKind, severity: AlertSeverity): number {
   return FIRING[severity] + (kind === 'reminder' ? REMINDER : 0)
 }
 
-/** What is said by changing the message that is there already. Whatever fires or gets louder is a new message. */
+/** Reports whether the events can be delivered by editing an existing message. New and escalated alerts cannot. */
 export function mayEdit(events: readonly AlertEvent[]): boolean {
   return events.every(({ kind }) => kind === 'resolved' || kind === 'update')
 }
@@ -82,7 +82,7 @@ export function onlyUpdates(events: readonly AlertEvent[]): boolean {
   return events.every(({ kind }) => kind === 'update')
 }
 
-/** The message to change: one that shows just the incidents of these events, no more and no less. */
+/** Finds the message to edit, which must show exactly the incidents of these events. */
 export function editOf(
   events: readonly AlertEvent[],
   shownBy: (incident: number) => { readonly ref: string; readonly incidents: readonly number[] } | undefined,

@@ -31,8 +31,8 @@ const failed = (more: Partial<Extract<Tried, { ok: false }>> = {}): Tried => ({
 const afterOne = (tried: Tried, of = delivery(), failures = 0) =>
   afterTry(of, tried, { nowMs: NOW, failures, random: 0.5, sent: 'as it was' })
 
-describe('after a try', () => {
-  test('that worked it is delivered, and the channel works', () => {
+describe('delivery attempts', () => {
+  test("a successful attempt marks the delivery as delivered and resets the channel's failures", () => {
     expect(afterOne({ ok: true }, delivery(), 4)).toMatchObject({
       delivery: { state: 'delivered', deliveredMs: NOW },
       failures: 0,
@@ -40,7 +40,7 @@ describe('after a try', () => {
     })
   })
 
-  test('that failed it waits as long as its channel', () => {
+  test('a failed delivery waits as long as its channel backs off', () => {
     const { delivery: next, failures, pauseMs, asked } = afterOne(failed())
     expect(next).toMatchObject({ state: 'queued', dueMs: NOW + 5_000 })
     expect(next.lastError).toEqual({ code: 'server-error', sentence: 'it answered 500' })
@@ -48,32 +48,32 @@ describe('after a try', () => {
     expect(afterOne(failed(), delivery(), 3)).toMatchObject({ failures: 4, pauseMs: 40_000 })
   })
 
-  test('as long as the service asks for', () => {
+  test('a failed delivery waits as long as the service requests', () => {
     expect(afterOne(failed({ code: 'rate-limited', retryAfterMs: 1_500 }))).toMatchObject({
       pauseMs: 1_625,
       asked: true,
     })
   })
 
-  test('every third time another message goes first: it may be this one', () => {
+  test('after every third failure, a delivery lets another message go first', () => {
     expect(afterOne(failed(), delivery({ attempts: 3 })).delivery.dueMs).toBe(NOW + 20_000)
     expect(afterOne(failed(), delivery({ attempts: 4 })).delivery.dueMs).toBe(NOW + 5_000)
   })
 
-  test('whose form was refused it goes as plain text at once, and then no more', () => {
+  test('a message whose formatting is rejected is retried once as plain text', () => {
     const once = afterOne(failed({ code: 'rejected', advice: 'plain' }))
     expect(once).toMatchObject({ delivery: { state: 'queued', plain: true, dueMs: NOW }, pauseMs: 0 })
     expect(afterOne(failed({ advice: 'plain' }), once.delivery).delivery.state).toBe('dead')
   })
 
-  test('that will never pass it is dead', () => {
+  test('a permanently rejected delivery becomes a dead letter', () => {
     expect(afterOne(failed({ code: 'not-found', advice: 'never' }))).toMatchObject({
       delivery: { state: 'dead', lastError: { code: 'not-found' } },
       pauseMs: 0,
     })
   })
 
-  test('of an edit whose message is gone it goes as a new message at once, but not again and again', () => {
+  test('an edit of a deleted message is sent as a new message at once, and backs off if that repeats', () => {
     const anew = failed({ advice: 'anew' })
     expect(afterOne(anew, delivery({ progress: '1', frozen: 'x' }))).toEqual({
       delivery: expect.not.objectContaining({ progress: '1' }),
@@ -84,10 +84,10 @@ describe('after a try', () => {
     expect(afterOne(anew, delivery(), 1).pauseMs).toBe(5_000 * 1)
   })
 
-  test('that came half way it goes on with what it said then', () => {
+  test('a partly sent message continues with its original text', () => {
     const half = afterOne(failed({ progress: '1' }), delivery(), 5)
     expect(half.delivery).toMatchObject({ progress: '1', frozen: 'as it was' })
-    // Getting further is no failure of the channel.
+    // Progress does not count as a further failure of the channel.
     expect(half.failures).toBe(1)
     const more = afterTry(half.delivery, failed({ progress: '2' }), {
       nowMs: NOW,
@@ -100,7 +100,7 @@ describe('after a try', () => {
     expect(stuck.failures).toBe(2)
   })
 
-  test('it is never lost: delivered, queued for a time that comes, or dead with a reason', () => {
+  test('a delivery is never lost: it is delivered, queued for a retry, or dead with a reason', () => {
     const tried = fc.oneof(
       fc.constant<Tried>({ ok: true }),
       fc.record({
@@ -124,22 +124,22 @@ describe('after a try', () => {
   })
 })
 
-describe('the wait after failures', () => {
-  test('doubles from 5 s to 10 min', () => {
+describe('retry backoff', () => {
+  test('the backoff doubles from 5 s to 10 min', () => {
     expect([1, 2, 3, 7, 8, 50].map((failures) => waitMs(failures, 0.5))).toEqual([
       5_000, 10_000, 20_000, 320_000, 600_000, 600_000,
     ])
   })
 
-  test('differs by a quarter, so that not all come at once', () => {
+  test('the backoff has 25 percent of jitter, so that retries are spread out', () => {
     expect(waitMs(1, 0)).toBe(3_750)
     expect(waitMs(1, 1)).toBe(6_250)
   })
 
-  test('is what the service asks for, within reason', () => {
+  test('the backoff follows the delay that the service requests, within limits', () => {
     expect(waitMs(1, 0, 30_000)).toBe(30_000)
     expect(waitMs(1, 0, 86_400_000)).toBe(3_600_000)
-    // One that asks for nothing is asked less often all the same.
+    // A service that requests a delay of zero is still retried less and less often.
     expect([1, 2, 3, 4].map((failures) => waitMs(failures, 0, 0))).toEqual([250, 500, 1_000, 2_000])
     expect(waitMs(50, 0, 0)).toBe(600_000)
   })

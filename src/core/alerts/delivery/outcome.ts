@@ -1,7 +1,7 @@
 import type { Delivery } from '../../alert-catalog/types.ts'
 import type { Failure, Result } from '../../result.ts'
 
-/** What came of a try. A `SendOutcome` of a notifier is one. */
+/** The result of a delivery attempt. A notifier's `SendOutcome` is compatible with this type. */
 export type Tried = Result<
   { rest?: string },
   Failure<{
@@ -14,28 +14,28 @@ export type Tried = Result<
 
 export type AfterTry = {
   readonly delivery: Delivery
-  /** How many tries of the channel in a row have failed now. */
+  /** The number of consecutive failures on the channel, including this attempt. */
   readonly failures: number
-  /** How long the channel is left alone. */
+  /** How long to wait before the channel is used again. */
   readonly pauseMs: number
-  /** The service itself asked for that. */
+  /** True if the service requested the pause. */
   readonly asked: boolean
 }
 
 export type TryContext = {
   readonly nowMs: number
-  /** Failed tries of the channel in a row before this one. */
+  /** The number of consecutive failures on the channel before this attempt. */
   readonly failures: number
   readonly random: number
-  /** The message as it was sent, to be kept where a part of it has left. */
+  /** The message that was sent. It is stored if only some of its parts were delivered. */
   readonly sent: string
 }
 
-/** Every so many tries another message is let go first: it may be this one that the channel cannot take. */
+/** A failing delivery lets other messages go first every few attempts, in case the channel rejects only this one. */
 const STEP_ASIDE_EVERY = 3
 const STEP_ASIDE_MS = 15_000
 
-/** A delivery after a try. Its `attempts` count the try already. */
+/** Applies the result of an attempt to a delivery. `delivery.attempts` must already include this attempt. */
 export function afterTry(delivery: Delivery, tried: Tried, context: TryContext): AfterTry {
   const { nowMs } = context
   if (tried.ok) {
@@ -52,7 +52,7 @@ export function afterTry(delivery: Delivery, tried: Tried, context: TryContext):
   if (advice === 'plain') {
     return { delivery: { ...queued, plain: true }, failures: 0, pauseMs: 0, asked: false }
   }
-  // A message that got further is no failure of the channel.
+  // If more parts of the message were delivered, the channel works, so its failure count starts over.
   const further = tried.progress !== undefined && tried.progress !== delivery.progress
   const failures = further ? 1 : context.failures + 1
   if (advice === 'anew') return { delivery: withoutParts(queued), failures, pauseMs: pauseAnew(context), asked: false }
@@ -66,12 +66,14 @@ export function afterTry(delivery: Delivery, tried: Tried, context: TryContext):
   }
 }
 
-/** A delivery that most of those behind the channel have, made for the few that are left. It keeps nothing else waiting. */
+/**
+ * Reports whether a delivery reached some recipients and is being retried for the rest. It blocks no other delivery.
+ */
 export function isRest({ state, deliveredMs }: Pick<Delivery, 'state' | 'deliveredMs'>): boolean {
   return deliveredMs !== undefined && (state === 'queued' || state === 'sending')
 }
 
-/** The channel works, so only this one waits. */
+/** Schedules a retry for the remaining recipients. The channel works, so it is not paused. */
 function restAgain(
   delivery: Delivery,
   progress: string,
@@ -81,12 +83,12 @@ function restAgain(
   return { delivery: { ...delivery, state: 'queued', progress, dueMs }, pauseMs: 0, asked: false }
 }
 
-/** At once, but for a channel that says it again and again. */
+/** Returns the delay before a message is resent from the start: none the first time, then the usual backoff. */
 function pauseAnew({ failures, random }: TryContext): number {
   return failures === 0 ? 0 : waitMs(failures, random)
 }
 
-/** What has left in part is said to its end as it was begun. */
+/** Stores the progress and text of a partly sent message, so that the remaining parts match those already sent. */
 export function keptParts(delivery: Delivery, progress: string | undefined, sent: string): Delivery {
   return progress === undefined ? delivery : { ...delivery, progress, frozen: delivery.frozen ?? sent }
 }
@@ -96,22 +98,22 @@ export function withoutParts(delivery: Delivery): Delivery {
   return whole
 }
 
-/** The delivery as a dead letter. The sentence says why. */
+/** Marks the delivery as a dead letter, with `sentence` as the reason. */
 export function dead(delivery: Delivery, code: string, sentence: string): Delivery {
   return { ...delivery, state: 'dead', lastError: { code, sentence } }
 }
 
 const FIRST_RETRY_MS = 5_000
 const MAX_RETRY_MS = 600_000
-/** A service may ask for more patience than our own schedule has, but not for ever. */
+/** A service may request a longer delay than the regular backoff, up to this limit. */
 const MAX_ASKED_MS = 3_600_000
 const MIN_ASKED_MS = 250
 const JITTER = 0.25
 
 /**
- * How long to leave a channel alone after so many failures in a row (1 for the first): 5 s, doubled each time up to
- * 10 min, a quarter more or less by `random` (from 0 up to 1). Where the service said how long, that long and a little
- * more, up to an hour; one that always asks for nothing is asked less and less often all the same.
+ * Returns the backoff after `failures` consecutive failures. It starts at 5 s and doubles up to 10 min, with 25 %
+ * jitter taken from `random` (0 to 1). If the service requested a delay, that delay is used with a little jitter, up to
+ * an hour. A growing minimum still applies, in case a service keeps requesting a delay of zero.
  */
 export function waitMs(failures: number, random: number, retryAfterMs?: number): number {
   const doublings = Math.min(20, Math.max(0, failures - 1))
@@ -123,5 +125,5 @@ export function waitMs(failures: number, random: number, retryAfterMs?: number):
   return Math.round(baseMs * (1 - JITTER + random * 2 * JITTER))
 }
 
-/** The furthest that anything of a delivery is ever put off. */
+/** The longest time by which a delivery is ever postponed. */
 export const MAX_WAIT_MS = MAX_ASKED_MS + MIN_ASKED_MS

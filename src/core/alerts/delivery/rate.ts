@@ -1,13 +1,13 @@
 import type { Rate } from '../policy.ts'
 
-/** How many messages a channel may be given at `atMs`, of a clock that nobody sets. */
+/** A token bucket that holds the number of messages a channel may send at the monotonic time `atMs`. */
 export type Bucket = { readonly tokens: number; readonly atMs: number }
 
 export function fullBucket({ burst }: Rate, nowMs: number): Bucket {
   return { tokens: Math.max(1, burst), atMs: nowMs }
 }
 
-/** How long until one more may leave; 0: now. */
+/** Returns the time until the next message may be sent, or 0 if it may be sent now. */
 export function untilFreeMs(bucket: Bucket, rate: Rate, nowMs: number): number {
   const { tokens } = refilled(bucket, rate, nowMs)
   return tokens >= 1 ? 0 : Math.ceil((1 - tokens) * rate.refillMs)

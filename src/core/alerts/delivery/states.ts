@@ -4,36 +4,38 @@ import type { MessageAlert } from '../message.ts'
 import { matchedLabels } from '../routing/matchers.ts'
 
 /**
- * Alertmanager keeps alerts as states: it forgets what is not pushed again, knows no moments, and notifies nobody of the end of
- * what it notified nobody of. How Prometheus deals with that is what it expects of everybody (prometheus/prometheus 3.14).
+ * Alertmanager tracks alert state. It expires alerts that are not resent, has no concept of one-time events, and sends
+ * no resolution for an alert that it never notified about. It expects every client to behave like Prometheus, so this
+ * file follows prometheus/prometheus 3.14.
  */
 
-/** How often what fires is pushed again: `--rules.alert.resend-delay`. */
+/** How often firing alerts are resent. This matches Prometheus's `--rules.alert.resend-delay`. */
 export const RESEND_MS = 60_000
-/** For how long what is over is pushed again: `resolvedRetention` of rules/alerting.go. */
+/** How long resolved alerts keep being resent. This matches `resolvedRetention` in rules/alerting.go. */
 export const RESEND_END_MS = 900_000
 /**
- * How long a moment is shown as an alert that fires. Alertmanager looks at a group every `group_interval` (5 min where
- * nothing else is said), and what is over by then is not sent at all.
+ * How long a one-time event is presented as a firing alert. Alertmanager flushes a group every `group_interval` (5 min
+ * by default), and drops alerts that have resolved by then.
  */
 export const MOMENT_MS = 900_000
-/** What nobody pushes again must last. */
+/** The lifetime of a firing alert that will not be resent. */
 const UNREPEATED_MS = 21_600_000
 
-/** Tells one moment from the next of its kind: it would else pass for an alert that goes on. */
+/** The label that distinguishes repeated one-time events. Without it they would look like one ongoing alert. */
 const OCCURRENCE = 'watchdog_occurrence'
 
 const BEGINS: readonly AlertEvent['kind'][] = ['firing', 'escalated']
 
 /**
- * What came from an Alertmanager is pushed once and not again. It may be the very one that is pushed to: there an alert that
- * we repeat would go on although Prometheus has ended it, and we would wait for that end for ever.
+ * Reports whether an incident is resent periodically. Alerts that came from Alertmanager are not, because they may go
+ * back to the same instance. Resending would keep them firing there after Prometheus resolved them, and the watchdog
+ * would never receive the resolution.
  */
 export function isRepeated({ source }: Pick<Incident, 'source'>): boolean {
   return source !== 'alertmanager'
 }
 
-/** How an incident is shown that is sent with these events; undefined where its own begin and end say it. */
+/** Returns how to present an incident that is sent with these events, or undefined if its own times apply. */
 export function stateOf(
   incident: Pick<Incident, 'id' | 'status' | 'source'>,
   events: readonly AlertEvent[],
@@ -45,7 +47,7 @@ export function stateOf(
   return isMoment ? { isMoment, forMs: MOMENT_MS } : undefined
 }
 
-/** Of what is sent straight from memory, while nothing can be written down that would be pushed again. */
+/** Returns the state for an alert that is sent from memory while the store is unavailable, and so cannot be resent. */
 export function stateInPassing(status: Incident['status']): MessageAlert['state'] {
   return status === 'firing' ? { isMoment: false, forMs: UNREPEATED_MS } : undefined
 }
@@ -54,21 +56,24 @@ export function withOccurrence(labels: Labels, at: string): Labels {
   return { ...labels, [OCCURRENCE]: at }
 }
 
-/** An alert that came back as the moment that it was for us; undefined where it was none. */
+/** Removes the occurrence label from an alert that came back from Alertmanager. Returns undefined if it has none. */
 export function withoutOccurrence(update: AlertUpdate): AlertUpdate | undefined {
   const { [OCCURRENCE]: occurrence, ...labels } = update.labels
   return occurrence === undefined ? undefined : { ...update, labels, fingerprint: fingerprintOf(labels) }
 }
 
 /**
- * An incident with the labels that an Alertmanager routes by: with its severity, also where its source gave none, such as a
- * script. What came from an Alertmanager keeps its own, or it would be another alert there.
+ * Adds the `severity` label, which Alertmanager routes by, if the source (such as a script) provided none. Alerts that
+ * came from Alertmanager are left unchanged, because different labels would create a second alert there.
  */
 export function asState(incident: Incident): Incident {
   return isRepeated(incident) ? { ...incident, labels: matchedLabels(incident) } : incident
 }
 
-/** An alert that came back, without the severity that only we may have given it; undefined where it has none. */
+/**
+ * Removes the `severity` label, which the watchdog may have added, from a returned alert. Returns undefined if it has
+ * none.
+ */
 export function withoutSeverity(update: AlertUpdate): AlertUpdate | undefined {
   const { severity, ...labels } = update.labels
   return severity === undefined ? undefined : { ...update, labels, fingerprint: fingerprintOf(labels) }

@@ -10,7 +10,10 @@ const MAX_REASONS = 10
 const MAX_REASON = 300
 const MAX_SENDER = 100
 
-/** A sender's heartbeats stopped. It began when it was last heard of. `usualMs`: its period, where that is known. */
+/**
+ * Builds the alert for a sender whose heartbeats have stopped. The alert starts at the last heartbeat. `usualMs` is the
+ * sender's interval, if known.
+ */
 export function missingAlert(
   expectation: Expectation,
   watched: Watched,
@@ -37,7 +40,7 @@ export function missingAlert(
   })
 }
 
-/** A sender says of itself that something is wrong. */
+/** Builds the alert for a sender that reports itself as unhealthy. */
 export function illAlert(
   expectation: Expectation,
   watched: Watched,
@@ -57,7 +60,7 @@ export function resolvedAlert(update: AlertUpdate, endsMs: number): AlertUpdate 
   return { ...update, status: 'resolved', endsMs: Math.max(update.startsMs, endsMs) }
 }
 
-/** Whether two say the same but for their numbers: that something lasts longer by a minute is no news. */
+/** Reports whether two alerts differ only in their numbers, so that a growing duration does not count as a change. */
 export function sameReasons(one: AlertUpdate, other: AlertUpdate): boolean {
   const words = ({ annotations }: AlertUpdate) => annotations.description?.replace(/\d+/g, '0')
   return one.severity === other.severity && words(one) === words(other)
@@ -74,13 +77,13 @@ function alert(
   return { kind: 'alert', source: 'deadman', status: 'firing', fingerprint, labels, annotations, severity, startsMs }
 }
 
-/** `site` or `site (pve-watch-1)`, where it calls itself otherwise. */
+/** Returns `site`, or `site (pve-watch-1)` if the sender reports a different name. */
 function called(name: string, { sender }: Watched): string {
   const own = sender === undefined ? '' : oneLine(sender, MAX_SENDER)
   return own === '' || own === name ? name : `${name} (${own})`
 }
 
-/** What came from outside as one line without control characters, direction marks or line separators. */
+/** Reduces untrusted text to one line without control characters, direction marks or line separators. */
 function oneLine(text: string, max: number): string {
   const line = text.replace(/[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]+/gu, ' ').trim()
   return [...line.slice(0, 2 * max)].slice(0, max).join('')

@@ -24,7 +24,7 @@ const past = (ms: number) => later(START, ms)
 
 const SITE: Expectation = { name: 'site' }
 
-/** Beats at these milliseconds after the start, with a look every few seconds between them and one at the end. */
+/** Simulates heartbeats at these milliseconds after the start, with a check every few seconds and one at the end. */
 function run(
   expectation: Expectation,
   beatsMs: readonly number[],
@@ -48,7 +48,7 @@ const every = (ms: number, count: number, fromMs = 0) =>
 const alertsOf = ({ owed }: Watched) => owed.map(({ status, labels }) => `${status} ${labels.alertname}`)
 
 describe('a sender whose heartbeats stop', () => {
-  test('is missing after three periods, and back with its next beat', () => {
+  test('a sender is missing after three periods, and recovers with its next heartbeat', () => {
     const quiet = run(SITE, every(5 * MINUTE, 6), 25 * MINUTE + 3 * 5 * MINUTE)
     expect(alertsOf(quiet)).toEqual(['firing HeartbeatMissing'])
     expect(run(SITE, every(5 * MINUTE, 6), 25 * MINUTE + 3 * 5 * MINUTE - 5_000).owed).toEqual([])
@@ -68,16 +68,16 @@ describe('a sender whose heartbeats stop', () => {
     expect(back.owed.at(-1)).toEqual({ ...alert, status: 'resolved', endsMs: past(50 * MINUTE).wallMs })
   })
 
-  test('has at least a minute and a half more than its period', () => {
+  test('a sender may be late by at least a minute and a half', () => {
     expect(alertsOf(run(SITE, every(30_000, 10), 4.5 * MINUTE + 115_000))).toEqual([])
     expect(alertsOf(run(SITE, every(30_000, 10), 4.5 * MINUTE + 120_000))).toEqual(['firing HeartbeatMissing'])
   })
 
-  test('is reported once, however long it lasts', () => {
+  test('a missing sender is reported once, however long the outage lasts', () => {
     expect(alertsOf(run(SITE, every(MINUTE, 5), 6 * 60 * MINUTE))).toEqual(['firing HeartbeatMissing'])
   })
 
-  test('is given a quarter of an hour while its period is not known', () => {
+  test('a sender has a timeout of 15 minutes while its period is unknown', () => {
     expect(allowedMs(SITE, run(SITE, [0, MINUTE], MINUTE))).toBe(UNKNOWN_PERIOD_MS)
     expect(alertsOf(run(SITE, [0, MINUTE], 16 * MINUTE - 5_000))).toEqual([])
     const quiet = run(SITE, [0, MINUTE], 16 * MINUTE)
@@ -85,7 +85,7 @@ describe('a sender whose heartbeats stop', () => {
     expect(quiet.missing?.annotations.description).toContain('interval is not known yet')
   })
 
-  test('is measured by what is configured, where something is', () => {
+  test('a configured period and grace time override the learned ones', () => {
     expect(allowedMs({ ...SITE, everyMs: 10_000 }, run(SITE, [0], 0))).toBe(100_000)
     expect(allowedMs({ ...SITE, everyMs: MINUTE, graceMs: 5_000 }, run(SITE, [0], 0))).toBe(65_000)
     expect(allowedMs({ ...SITE, graceMs: 0 }, run(SITE, every(MINUTE, 4), 3 * MINUTE))).toBe(MINUTE)
@@ -93,8 +93,8 @@ describe('a sender whose heartbeats stop', () => {
   })
 })
 
-describe('a sender that was never heard of', () => {
-  test('is missing after half an hour, and reported as forgotten', () => {
+describe('a sender that never sent a heartbeat', () => {
+  test('a sender without any heartbeat is reported after half an hour as possibly not configured', () => {
     expect(alertsOf(run(SITE, [], NEVER_SEEN_MS - 5_000))).toEqual([])
     const forgotten = run(SITE, [], NEVER_SEEN_MS)
     expect(forgotten.missing?.annotations).toEqual({
@@ -108,7 +108,7 @@ describe('a sender that was never heard of', () => {
     )
   })
 
-  test('is back with its first beat', () => {
+  test('a sender that was never seen recovers with its first heartbeat', () => {
     expect(alertsOf(run(SITE, [40 * MINUTE], 40 * MINUTE))).toEqual([
       'firing HeartbeatMissing',
       'resolved HeartbeatMissing',
@@ -116,10 +116,10 @@ describe('a sender that was never heard of', () => {
   })
 })
 
-describe('a sender that is ill', () => {
+describe('an unhealthy sender', () => {
   const ill = (...reasons: string[]): Beat => ({ well: false, reasons, sender: 'pve-watch-1' })
 
-  test('is reported with its reasons, again when they change, and resolved when it is healthy', () => {
+  test('an unhealthy sender is reported with its reasons, updated when they change, and resolved when it recovers', () => {
     let watched = takeBeat(SITE, expected('site', START), ill('The outbox is stuck.', 'A drill failed.'), past(0))
     expect(watched.ill?.annotations).toEqual({
       summary: 'site reports that it is unhealthy',
@@ -133,12 +133,12 @@ describe('a sender that is ill', () => {
     expect(watched.ill).toBeUndefined()
   })
 
-  test('is not reported again only because the trouble lasts longer', () => {
+  test('an unhealthy sender is not reported again just because a duration in its reasons grows', () => {
     const first = takeBeat(SITE, expected('site', START), ill('Nobody was reached for 11 min.'), past(0))
     expect(takeBeat(SITE, first, ill('Nobody was reached for 12 min.'), past(MINUTE)).owed).toHaveLength(1)
   })
 
-  test('can go missing on top of it, and is back ill', () => {
+  test('an unhealthy sender can also go missing, and is still unhealthy when it returns', () => {
     let watched = takeBeat(SITE, expected('site', START), ill('x'), past(0))
     watched = look(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
     watched = takeBeat(SITE, watched, ill('x'), past(UNKNOWN_PERIOD_MS + MINUTE))
@@ -146,7 +146,7 @@ describe('a sender that is ill', () => {
     expect(watched.ill).toBeDefined()
   })
 
-  test('cannot break a message: its words are one line each, and not without end', () => {
+  test('the reasons of a sender are limited to single lines of bounded length', () => {
     const many = Array.from({ length: 500 }, (_, index) => `reason ${index}`)
     const watched = takeBeat(
       SITE,
@@ -164,10 +164,10 @@ describe('a sender that is ill', () => {
   })
 })
 
-describe('our own absence', () => {
+describe('downtime of the watchdog', () => {
   const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
 
-  test('makes nobody missing: each has a period from then on, and at least two minutes', () => {
+  test('after downtime of the watchdog, each sender gets one more period, and at least two minutes', () => {
     const back = later(past(9 * MINUTE), 3_600_000)
     const watched = resumed(usual, back)
     expect(leftMs(SITE, watched, back, back)).toBe(120_000)
@@ -175,14 +175,14 @@ describe('our own absence', () => {
     expect(look(SITE, watched, back, later(back, 120_000)).missing).toBeDefined()
   })
 
-  test('is not learned as an interval', () => {
+  test("the watchdog's own downtime is not learned as an interval", () => {
     const back = later(past(9 * MINUTE), 3_600_000)
     const watched = takeBeat(SITE, resumed(usual, back), HEALTHY, later(back, 1_000))
     expect(watched.intervalsMs).toEqual(usual.intervalsMs)
     expect(takeBeat(SITE, watched, HEALTHY, later(back, 61_000)).intervalsMs.at(-1)).toBe(MINUTE)
   })
 
-  test('over a boot with a wrong clock still ends: the time counts from here', () => {
+  test('a timeout still expires after the watchdog reboots with a wrong clock', () => {
     for (const wallMs of [0, START.wallMs + 9 * MINUTE, 4e12]) {
       const boot: At = { wallMs, bootId: 'next', monoMs: 1_000 }
       const watched = resumed(usual, boot)
@@ -191,7 +191,7 @@ describe('our own absence', () => {
     }
   })
 
-  test('forgets neither what fires nor since when somebody is expected', () => {
+  test('firing alerts and the start of an expectation survive a restart', () => {
     const missing = run(SITE, [], NEVER_SEEN_MS)
     const boot: At = { wallMs: START.wallMs + 3_600_000, bootId: 'next', monoMs: 0 }
     expect(resumed(missing, boot)).toMatchObject({ missing: missing.missing, owed: missing.owed })
@@ -202,7 +202,7 @@ describe('our own absence', () => {
 })
 
 describe('clocks', () => {
-  test('a jump of the wall clock neither makes missing nor hides it', () => {
+  test('a wall clock jump neither causes nor hides a missing heartbeat', () => {
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
     for (const jumpMs of [-86_400_000, 86_400_000]) {
       const at = (ms: number): At => ({ ...past(ms), wallMs: past(ms).wallMs + jumpMs })
@@ -214,7 +214,7 @@ describe('clocks', () => {
     }
   })
 
-  test('a beat that was long on its way does not turn time back', () => {
+  test('a delayed heartbeat does not move the time of the last heartbeat backwards', () => {
     const usual = run(SITE, every(MINUTE, 10), 9 * MINUTE)
     const watched = takeBeat(SITE, usual, HEALTHY, past(2 * MINUTE))
     expect(watched.last).toEqual(usual.last)
@@ -223,12 +223,12 @@ describe('clocks', () => {
 })
 
 describe('a period that changes', () => {
-  test('to a longer one pages once and no more', () => {
+  test('a change to a longer period causes only one alert', () => {
     const beats = [...every(MINUTE, 30), ...every(5 * MINUTE, 30, 34 * MINUTE)]
     expect(alertsOf(run(SITE, beats, 150 * MINUTE))).toEqual(['firing HeartbeatMissing', 'resolved HeartbeatMissing'])
   })
 
-  test('is learned though it is longer than what is allowed at first', () => {
+  test('a period is learned even if it exceeds the initial timeout', () => {
     const beats = every(4 * 60 * MINUTE, 12)
     expect(alertsOf(run(SITE, beats, 40 * 60 * MINUTE, undefined, 60_000)).length).toBeLessThanOrEqual(4)
     expect(alertsOf(run(SITE, beats, 44 * 60 * MINUTE + 12 * 60 * MINUTE, undefined, 60_000)).at(-1)).toBe(
@@ -237,8 +237,8 @@ describe('a period that changes', () => {
   })
 })
 
-describe('rows', () => {
-  test('end with the expectation, and what was handed over is owed no more', () => {
+describe('stored records', () => {
+  test('alerts resolve when a sender is no longer expected, and submitted updates leave the record', () => {
     let watched = takeBeat(SITE, expected('site', START), { well: false, reasons: [] }, past(0))
     watched = look(SITE, watched, START, past(UNKNOWN_PERIOD_MS))
     const ended = expectedNoMore(watched, past(UNKNOWN_PERIOD_MS).wallMs)
@@ -247,12 +247,12 @@ describe('rows', () => {
     expect(handedOver(ended, new Set())).toBe(ended)
   })
 
-  test('survive JSON', () => {
+  test('the record of a sender survives a round trip through JSON', () => {
     const watched = run(SITE, every(MINUTE, 5), 60 * MINUTE)
     expect(JSON.parse(JSON.stringify(watched))).toEqual(watched)
   })
 
-  test('report how they stand', () => {
+  test('the status of a sender is described in a sentence', () => {
     const at = past(10 * MINUTE)
     const sentence = (watched: Watched, expectation = SITE) => statusOf(expectation, watched, START, at).sentence
     expect(sentence(expected('site', START))).toBe(
@@ -279,9 +279,10 @@ describe('rows', () => {
   })
 })
 
-describe('whatever a sender does', () => {
+describe('arbitrary sender behaviour', () => {
   const period = fc.integer({ min: 15, max: 800 }).map((seconds) => seconds * 1000)
-  // A slot is one beat: how late it is (a part of the period), how often it comes in, and whether it is lost.
+  // A slot describes one heartbeat: its delay as a fraction of the period, its number of copies, and whether it is
+  // lost.
   const slots = fc.array(
     fc.record({
       late: fc.double({ min: 0, max: 0.1, noNaN: true }),
@@ -290,7 +291,7 @@ describe('whatever a sender does', () => {
     }),
     { minLength: 8, maxLength: 40 },
   )
-  /** The first few come, and of any four in a row at most one is lost. */
+  /** The first few heartbeats arrive, and after that at most one in any four is lost. */
   function beatsOf(ms: number, course: typeof slots extends fc.Arbitrary<infer T> ? T : never): number[] {
     let lostAt = 0
     return course.flatMap(({ late, copies, lost }, index) => {
@@ -303,8 +304,8 @@ describe('whatever a sender does', () => {
     })
   }
 
-  test('a last beat that makes the learned period longer is counted in when its stop is due', () => {
-    // Every 43 s with jitter and two lost: the last one, just after a look, turns a period of 43 s into one of 45.9 s.
+  test('the timeout accounts for a last heartbeat that lengthens the learned period', () => {
+    // The period is 43 s, with jitter and two losses. The last heartbeat, just after a check, raises it to 45.9 s.
     const beats = [0, 45_866, 86_000, 129_000, 215_000, 260_866, 301_000, 387_003]
     const living = run(SITE, beats, 387_003, undefined, 4_300)
     expect(living.last).toEqual(past(387_003))
@@ -313,7 +314,7 @@ describe('whatever a sender does', () => {
     expect(alertsOf(run(SITE, beats, 387_003 + 3 * 45_866, undefined, 4_300))).toEqual(['firing HeartbeatMissing'])
   })
 
-  test('one lost beat, jitter and copies never page; and a true stop does, in its time', () => {
+  test('a lost heartbeat, jitter and duplicates never cause an alert, but a real stop does so in time', () => {
     fc.assert(
       fc.property(period, slots, (ms, course) => {
         const beats = beatsOf(ms, course)
@@ -322,7 +323,7 @@ describe('whatever a sender does', () => {
         const living = run(SITE, beats, lastMs, undefined, stepMs)
         expect(alertsOf(living)).toEqual([])
         const allowed = allowedMs(SITE, { ...living, last: START })
-        // Ours to promise: three true periods, or a minute and a half over one, with the jitter on top.
+        // The guarantee is three real periods, or one period and a minute and a half, plus jitter.
         expect(allowed).toBeLessThanOrEqual(Math.max(UNKNOWN_PERIOD_MS, 3 * 1.3 * ms, 1.3 * ms + 90_000))
         const dead = run(SITE, beats, lastMs + allowed + 2 * stepMs, undefined, stepMs)
         expect(alertsOf(dead)).toEqual(['firing HeartbeatMissing'])
@@ -331,7 +332,7 @@ describe('whatever a sender does', () => {
     )
   })
 
-  test('after three regular beats its stop is noticed within three periods or so', () => {
+  test('after three regular heartbeats, a stop is detected within about three periods', () => {
     fc.assert(
       fc.property(period, fc.integer({ min: 3, max: 30 }), (ms, count) => {
         const living = run(SITE, every(ms, count), ms * (count - 1), undefined, ms)

@@ -4,9 +4,9 @@ import { illAlert, missingAlert, resolvedAlert, sameReasons } from './alerts.ts'
 import { afterSilence, BURST_MS, periodOf, withInterval } from './period.ts'
 import type { Beat, Expectation, Watched } from './types.ts'
 
-/** Until a period is known. */
+/** The timeout that applies until the sender's interval is known. */
 export const UNKNOWN_PERIOD_MS = 900_000
-/** Who was never heard of in this time was forgotten to be configured. */
+/** A sender that sends no first heartbeat within this time was probably never configured. */
 export const NEVER_SEEN_MS = 1_800_000
 const LATE_PERIODS = 2
 const MIN_LATE_MS = 90_000
@@ -18,12 +18,15 @@ export function expected(name: string, now: At): Watched {
   return { name, since: now, intervalsMs: [], owed: [] }
 }
 
-/** The configured or the learned period in milliseconds; undefined while it is learned. */
+/** Returns the configured or learned interval in milliseconds, or undefined while it is still being learned. */
 export function periodMs({ everyMs }: Expectation, { intervalsMs }: Watched): number | undefined {
   return everyMs ?? periodOf(intervalsMs)
 }
 
-/** How long after the last sign of life (or, where there was none, after it was first expected) it counts as missing. */
+/**
+ * Returns the timeout after which a sender counts as missing. It runs from the last heartbeat or, if there was none,
+ * from when the sender was first expected.
+ */
 export function allowedMs(expectation: Expectation, watched: Watched): number {
   const period = periodMs(expectation, watched)
   const { graceMs } = expectation
@@ -35,9 +38,9 @@ export function allowedMs(expectation: Expectation, watched: Watched): number {
 }
 
 /**
- * How long until it counts as missing if nothing comes, in milliseconds; 0 or less: it does. `graceFrom`: when we began
- * to listen, or listened again after we had stood still: nobody is missing for what we could not hear, so that each has
- * one period, and at least two minutes, from then on.
+ * Returns the milliseconds until a sender counts as missing, or a value of 0 or less if it already does. `graceFrom` is
+ * when the watchdog started or resumed listening. Heartbeats may have been lost before then, so every sender gets one
+ * more interval from that time, and at least two minutes.
  */
 export function leftMs(expectation: Expectation, watched: Watched, graceFrom: At, now: At): number {
   const period = periodMs(expectation, watched)
@@ -46,7 +49,7 @@ export function leftMs(expectation: Expectation, watched: Watched, graceFrom: At
   return Math.max(allowedMs(expectation, watched) - quietMs, grace - elapsedMs(graceFrom, now))
 }
 
-/** The row after time went by. The same object where nothing comes of it. */
+/** Marks a sender as missing if its timeout has passed. Returns the same object if nothing changes. */
 export function look(expectation: Expectation, watched: Watched, graceFrom: At, now: At): Watched {
   if (watched.missing !== undefined || leftMs(expectation, watched, graceFrom, now) > 0) return watched
   const quietMs = elapsedMs(watched.last ?? watched.since, now)
@@ -54,7 +57,7 @@ export function look(expectation: Expectation, watched: Watched, graceFrom: At, 
   return owing({ ...watched, missing }, missing)
 }
 
-/** The row after a sign of life. One that was long on its way does not turn time back. */
+/** Records a heartbeat. A delayed heartbeat never moves the time of the last heartbeat backwards. */
 export function takeBeat(expectation: Expectation, watched: Watched, beat: Beat, at: At): Watched {
   const last = watched.last !== undefined && elapsedMs(watched.last, at) < 0 ? watched.last : at
   const { sender = watched.sender } = beat
@@ -78,8 +81,8 @@ function rhythm(watched: Watched, at: At): Pick<Watched, 'burst' | 'intervalsMs'
 }
 
 /**
- * The row at a start, or after we stood still. Its times are counted on the clock of this boot from now on, since a wall
- * clock that was set meanwhile says nothing; and the interval that holds our own absence is not the sender's.
+ * Adjusts a record after the watchdog starts or resumes. Its times move to the monotonic clock of this boot, because
+ * the wall clock may be changed. The interval that spans the downtime is discarded, since the sender did not cause it.
  */
 export function resumed(watched: Watched, now: At): Watched {
   const { burst: _, last, ...rest } = watched
@@ -91,7 +94,7 @@ export function resumed(watched: Watched, now: At): Watched {
   return { ...rest, since: here(watched.since), last: last && here(last) }
 }
 
-/** The row of a sender that is expected no more: what fires about it ends. */
+/** Resolves all alerts about a sender that is no longer expected. */
 export function expectedNoMore(watched: Watched, nowMs: number): Watched {
   let next = watched
   if (next.missing !== undefined) next = withoutAlert(next, 'missing', nowMs)
@@ -99,7 +102,7 @@ export function expectedNoMore(watched: Watched, nowMs: number): Watched {
   return next
 }
 
-/** The row after these were handed over. */
+/** Removes the given updates from the record once they have been submitted. */
 export function handedOver(watched: Watched, updates: ReadonlySet<AlertUpdate>): Watched {
   const owed = watched.owed.filter((update) => !updates.has(update))
   return owed.length === watched.owed.length ? watched : { ...watched, owed }

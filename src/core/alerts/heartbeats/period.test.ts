@@ -4,7 +4,7 @@ import { afterSilence, KEPT_INTERVALS, periodOf, withInterval } from './period.t
 
 const times = <T>(count: number, of: T): T[] => Array.from({ length: count }, () => of)
 
-describe('the period', () => {
+describe('period estimation', () => {
   test.each<[string, number[], number | undefined]>([
     ['nothing seen', [], undefined],
     ['two beats', [60_000], undefined],
@@ -19,11 +19,11 @@ describe('the period', () => {
     ['three replicas', [15_000, 15_000, 270_000, 15_000, 15_000, 270_000], 300_000],
     ['two replicas of a quick sender', [15_000, 45_000, 15_000, 45_000], 60_000],
     ['an alert that is repeated every second group interval', times(4, 600_000), 600_000],
-  ])('%s', (_, intervals, period) => {
+  ])('the period is estimated correctly: %s', (_, intervals, period) => {
     expect(periodOf(intervals)).toBe(period)
   })
 
-  test('is learned again after a change to a longer one, and found again after an outage', () => {
+  test('the period is learned again after it gets longer, and after an outage', () => {
     const usual = times(KEPT_INTERVALS, 60_000)
     const longer = afterSilence(usual, 300_000)
     expect(periodOf(longer)).toBeUndefined()
@@ -34,13 +34,13 @@ describe('the period', () => {
     expect(periodOf(outage)).toBe(60_000)
   })
 
-  test('remembers so many intervals and no more', () => {
+  test('only a limited number of intervals is kept', () => {
     expect(withInterval(times(KEPT_INTERVALS, 1), 2)).toEqual([...times(KEPT_INTERVALS - 1, 1), 2])
   })
 
-  test('is found through jitter and lost beats, whatever their order', () => {
+  test('the period is found despite jitter and lost heartbeats, in any order', () => {
     const period = fc.integer({ min: 60_000, max: 3_600_000 })
-    // Of each interval: how much it is off, in percent, and whether the beat in its middle was lost.
+    // Each interval has a deviation in percent, and a flag for whether the heartbeat in its middle was lost.
     const course = fc.array(fc.record({ off: fc.integer({ min: -10, max: 10 }), lost: fc.boolean() }), {
       minLength: 7,
       maxLength: KEPT_INTERVALS,
@@ -60,7 +60,7 @@ describe('the period', () => {
     )
   })
 
-  test('never is longer than the longest interval that can be one, nor anything but a number of them', () => {
+  test('the period is always a sum of observed intervals, and never exceeds the longest plausible one', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 86_400_000 }), { maxLength: KEPT_INTERVALS }), (intervals) => {
         const found = periodOf(intervals)

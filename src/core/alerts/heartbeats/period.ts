@@ -1,22 +1,24 @@
-/** Beats this close together are one: two replicas that post at once, a retry, a double click. */
+/** Heartbeats this close together count as one. They come from simultaneous replicas, retries or double clicks. */
 export const BURST_MS = 5_000
-/** How many intervals are remembered; old ones make room. */
+/** The number of recent intervals that are kept. */
 export const KEPT_INTERVALS = 20
 
-/** Replicas of an Alertmanager wait 15 s each for the one before them; three of them are 30 s apart. */
+/** Each Alertmanager replica waits 15 s for the previous one, so three replicas spread over 30 s. */
 const REPLICAS_MS = 45_000
-/** But what comes this evenly is the rhythm itself. */
+/** An interval counts as a replica only if it is also shorter than this fraction of the typical interval. */
 const REPLICAS_PART = 0.4
-/** Until beats have come over so long a time, their rhythm is not known: somebody may be trying the address out. */
+/** No interval is learned until the heartbeats span this much time, because a user may just be testing the URL. */
 const MIN_SPAN_MS = 90_000
-/** Three beats show it if their two intervals agree to this factor; four always do. */
+/** Three heartbeats are enough if their two intervals agree within this factor. Four are always enough. */
 const AGREE_FACTOR = 2
 
 /**
- * The true period of a sender, in milliseconds, out of the intervals between its beats, oldest first; undefined until
- * three beats over a minute and a half were seen. Intervals far shorter than most are replicas of the same beat and
- * belong to the one after them. The lower median of the rest: lost beats make some intervals double, outages some long.
- * (An Alertmanager repeats at multiples of `group_interval`: with `repeat_interval` equal to it, every second one.)
+ * Estimates a sender's period in milliseconds from the intervals between its heartbeats, oldest first. Returns
+ * undefined until there are three heartbeats that span a minute and a half.
+ *
+ * Unusually short intervals come from replicas and are added to the next interval. The result is the lower median,
+ * because lost heartbeats and outages lengthen some intervals. Note that Alertmanager repeats at multiples of
+ * `group_interval`: if `repeat_interval` equals it, the period is twice as long.
  */
 export function periodOf(intervalsMs: readonly number[]): number | undefined {
   const sorted = intervalsMs.toSorted((a, b) => a - b)
@@ -43,15 +45,15 @@ function withoutReplicas(intervalsMs: readonly number[], shortMs: number): numbe
   return whole
 }
 
-/** The intervals after one more. */
+/** Appends an interval and drops the oldest ones. */
 export function withInterval(intervalsMs: readonly number[], ms: number): readonly number[] {
   return [...intervalsMs, ms].slice(-KEPT_INTERVALS)
 }
 
 /**
- * The intervals after a beat that ended a silence of `ms`. It was an outage, or the sender has a longer period now:
- * the next beats show. What was much shorter is forgotten, so that a longer period is learned at once instead of being
- * taken for an outage again and again.
+ * Updates the intervals after a heartbeat that ended a gap of `ms`. The gap was either an outage or a new, longer
+ * period. Much shorter intervals are dropped, so that a longer period is learned quickly instead of being repeatedly
+ * reported as an outage.
  */
 export function afterSilence(intervalsMs: readonly number[], ms: number): readonly number[] {
   return withInterval(

@@ -17,16 +17,16 @@ const HEALTHY: HealthFacts = {
 const prove = (facts: Partial<HealthFacts>, counts?: readonly HealthPart[]) =>
   proveHealth({ ...HEALTHY, ...facts }, NOW, counts)
 
-test('it is healthy where everything was seen to work', () => {
+test('the watchdog is healthy if all checks pass', () => {
   expect(prove({})).toEqual({ well: true, early: false, reasons: [] })
 })
 
-test('what is not configured proves nothing and is not asked for: a pure dead man’s switch', () => {
+test('a pure dead man’s switch is healthy, because features that are not configured are not checked', () => {
   const { rounds: _, drill: __, ...rest } = HEALTHY
   expect(proveHealth({ ...rest, devices: [] }, NOW)).toEqual({ well: true, early: false, reasons: [] })
 })
 
-describe('it is not healthy where', () => {
+describe('failing health checks', () => {
   test.each<[HealthPart, string, Partial<HealthFacts>]>([
     [
       'rounds',
@@ -96,19 +96,19 @@ describe('it is not healthy where', () => {
       { drill: { everyMs: DAY, expectedSinceMs: NOW - 3 * DAY } },
     ],
     ['receivers', 'Nobody can be notified: no channel is configured.', { hasChannels: false }],
-  ])('%s: %s', (part, sentence, facts) => {
+  ])('the %s check makes the watchdog unhealthy: %s', (part, sentence, facts) => {
     expect(prove(facts)).toEqual({ well: false, early: false, reasons: [sentence] })
     const others = HEALTH_PARTS.filter((each) => each !== part)
     expect(prove(facts, [part]).reasons).toEqual([sentence])
     expect(prove(facts, others)).toMatchObject({ well: true, reasons: [] })
   })
 
-  test('several things are wrong at once, all of them reported', () => {
+  test('all reasons are reported if several health checks fail', () => {
     expect(prove({ storeWritable: false, hasChannels: false }).reasons).toHaveLength(2)
   })
 })
 
-describe('it is still healthy where', () => {
+describe('passing health checks', () => {
   test.each<[string, Partial<HealthFacts>]>([
     ['a round is late by one', { rounds: { intervalMs: 30_000, lastDoneMs: NOW - 90_000, lost: 1 } }],
     ['a critical alert is on its way', { outbox: { oldestCriticalMs: NOW - 10 * MINUTE } }],
@@ -123,7 +123,7 @@ describe('it is still healthy where', () => {
         devices: [{ name: 'strip', unreachableSinceMs: NOW + DAY }],
       },
     ],
-  ])('%s', (_, facts) => {
+  ])('the watchdog is still healthy if %s', (_, facts) => {
     expect(prove(facts).well).toBe(true)
   })
 })
@@ -131,7 +131,7 @@ describe('it is still healthy where', () => {
 describe('right after the start', () => {
   const fresh = { startedMs: NOW - 20_000, rounds: { intervalMs: 30_000, lost: 0 } }
 
-  test('it is neither healthy nor ill yet', () => {
+  test('right after startup the watchdog is neither healthy nor unhealthy', () => {
     expect(prove(fresh)).toEqual({
       well: false,
       early: true,
@@ -140,12 +140,12 @@ describe('right after the start', () => {
     expect(prove(fresh, ['store'])).toMatchObject({ well: true, early: false })
   })
 
-  test('and after we stood still: an old round proves nothing', () => {
+  test('after a suspension, an earlier probe round does not count as proof of health', () => {
     const resumed = { startedMs: NOW - 5_000, rounds: { intervalMs: 30_000, lastDoneMs: NOW - 3_600_000, lost: 0 } }
     expect(prove(resumed)).toMatchObject({ well: false, early: true })
   })
 
-  test('what is wrong already is reported all the same', () => {
+  test('a failing check is reported even right after startup', () => {
     expect(prove({ ...fresh, storeWritable: false })).toMatchObject({ well: false, early: false })
   })
 })

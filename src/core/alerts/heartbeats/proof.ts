@@ -1,51 +1,51 @@
 import { list, spell } from '../../phrase.ts'
 
-/** What may count for our health; the configuration may leave some out. */
+/** The checks that make up the watchdog's health. The configuration can exclude some of them. */
 export const HEALTH_PARTS = ['rounds', 'store', 'outbox', 'power-devices', 'drill', 'receivers'] as const
 export type HealthPart = (typeof HEALTH_PARTS)[number]
 
 /**
- * What is known of ourselves, as it was seen. Every time is in milliseconds on the clock of the `nowMs` that it is
- * compared with. What is not configured is missing.
+ * The inputs of the health checks. All times are in milliseconds, on the same clock as the `nowMs` they are compared
+ * with. Fields for features that are not configured are omitted.
  */
 export type HealthFacts = {
-  /** When this process began to watch, or began again after it had stood still: what is older proves nothing. */
+  /** The time when this process started or resumed monitoring. Older observations are ignored. */
   readonly startedMs: number
-  /** `lastDoneMs`: when the last round of probes was done with. `lost`: rounds in a row that could not begin. */
+  /** `lastDoneMs` is when the last probe round finished. `lost` counts consecutive rounds that could not start. */
   readonly rounds?: { readonly intervalMs: number; readonly lastDoneMs?: number; readonly lost: number }
   readonly storeWritable: boolean
   readonly outbox: {
-    /** When the oldest critical message was made that no channel has taken yet. */
+    /** The creation time of the oldest critical message that no channel has accepted yet. */
     readonly oldestCriticalMs?: number
-    /** When the oldest came in that still waits in the inbox. */
+    /** The arrival time of the oldest item that is still in the inbox. */
     readonly oldestInboxMs?: number
   }
   readonly devices: readonly { readonly name: string; readonly unreachableSinceMs?: number }[]
   readonly drill?: {
     readonly everyMs: number
-    /** Since when drills are configured: a fresh installation has not had one yet. */
+    /** The time when drills were first configured. It is used until the first drill has run. */
     readonly expectedSinceMs: number
     readonly last?: { readonly atMs: number; readonly ok: boolean; readonly failed: readonly string[] }
   }
-  /** Whether an alert would reach any channel at all. */
+  /** Whether any channel would receive an alert. */
   readonly hasChannels: boolean
 }
 
 /**
- * `well`: everything that counts was seen to work. `early`: nothing is wrong, but since the start not everything was
- * seen yet, so it is neither healthy nor ill. `reasons` are sentences for people; they hold no secret.
+ * The result of the health checks. `well` means that all of them passed. `early` means that none failed, but some have
+ * not run since startup. `reasons` are sentences for users and contain no secrets.
  */
 export type HealthProof = { readonly well: boolean; readonly early: boolean; readonly reasons: readonly string[] }
 
-/** Rounds may be this many intervals old: one that takes long, and one that is lost. */
+/** The maximum age of the last round, in intervals. This allows for one slow round and one lost round. */
 const ROUNDS_LATE = 3
 const CRITICAL_STUCK_MS = 600_000
 const INBOX_STUCK_MS = 120_000
 const DEVICE_UNREACHABLE_MS = 600_000
-/** A drill may be late by as much as its period. */
+/** A drill may be late by up to one period. */
 const DRILL_PERIODS = 2
 
-/** Whether the watchdog may report itself healthy. `counts`: the parts that are looked at. */
+/** Decides whether the watchdog may report itself as healthy. `counts` lists the checks to run. */
 export function proveHealth(
   facts: HealthFacts,
   nowMs: number,
@@ -74,7 +74,7 @@ const CHECKS: Readonly<Record<HealthPart, (facts: HealthFacts, nowMs: number) =>
       const since = lastMs === undefined ? 'since the start' : `for ${spell(ageMs)}`
       return [`No round of probes has finished ${since}; one is due every ${spell(rounds.intervalMs)}.`]
     }
-    // One lost round is made up for by the next; a second one in a row means that a probe is stuck.
+    // A single lost round is harmless, but two in a row mean that a probe is stuck.
     return rounds.lost > 1 ? [`${rounds.lost} rounds of probes in a row were lost: a probe is stuck.`] : []
   },
   store: ({ storeWritable }) =>

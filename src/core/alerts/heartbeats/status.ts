@@ -3,7 +3,7 @@ import type { At } from '../../time.ts'
 import { leftMs, periodMs } from './expect.ts'
 import type { Expectation, Watched } from './types.ts'
 
-/** How one sender stands, for people. Times are wall clock milliseconds. */
+/** The status of a heartbeat sender as shown to users. Times are wall-clock milliseconds. */
 export type WatchedStatus = {
   readonly name: string
   readonly lastMs?: number

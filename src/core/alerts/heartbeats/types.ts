@@ -1,36 +1,38 @@
 import type { AlertSeverity, AlertUpdate } from '../../alert-catalog/types.ts'
 import type { At } from '../../time.ts'
 
-/** Somebody whose signs of life are expected. */
+/** A sender from which heartbeats are expected. */
 export type Expectation = {
   readonly name: string
-  /** The time between two signs of life; learned where missing. */
+  /** The interval between heartbeats. It is learned if not set. */
   readonly everyMs?: number
-  /** How much later than that one may come; twice the period and at least 90 s where missing. */
+  /** How late a heartbeat may be. The default is twice the interval, and at least 90 s. */
   readonly graceMs?: number
-  /** An alert that matches all of these is a sign of life: Alertmanager's `Watchdog`. */
+  /** An alert that matches all of these counts as a heartbeat. This is meant for Alertmanager's `Watchdog` alert. */
   readonly alertMatchers?: readonly string[]
-  /** Of the alert when the sender is missing or ill; `critical` by default. */
+  /** The severity of the alert when the sender is missing or unhealthy. The default is `critical`. */
   readonly severity?: AlertSeverity
 }
 
-/** One sign of life, and what the sender says of itself. */
+/** A heartbeat, with the health that the sender reports. */
 export type Beat = { readonly well: boolean; readonly reasons: readonly string[]; readonly sender?: string }
 
-/** What is known of one sender: the durable row. */
+/** The stored state of one sender. */
 export type Watched = {
   readonly name: string
-  /** Since when it is expected. */
+  /** The time since which the sender has been expected. */
   readonly since: At
   readonly last?: At
-  /** The first beat of the newest burst, from which the next interval is counted; missing when we stood still since. */
+  /**
+   * The first heartbeat of the latest burst, which starts the next interval. It is cleared when the watchdog resumes.
+   */
   readonly burst?: At
   readonly intervalsMs: readonly number[]
-  /** Who it last said it is. */
+  /** The name that the sender last reported. */
   readonly sender?: string
-  /** The alerts about it that fire, as they were sent. */
+  /** The firing alerts about the sender, as they were sent. */
   readonly missing?: AlertUpdate
   readonly ill?: AlertUpdate
-  /** What is decided and not handed over yet, oldest first. */
+  /** The alert updates that have not been submitted yet, oldest first. */
   readonly owed: readonly AlertUpdate[]
 }

@@ -29,10 +29,10 @@ const incident = (more: Partial<Incident> = {}): Incident => ({
 })
 const silence = { id: 3, matchers: ['host=pve1'], startsMs: 0, endsMs: 9e9, by: 'anna', comment: 'a new disk' }
 
-describe('the key of an event', () => {
+describe('event keys', () => {
   const kinds: AlertEventKind[] = ['firing', 'resolved', 'notice', 'escalated', 'reminder', 'update']
 
-  test('of a hook is that of the fact, for every relay that got it', () => {
+  test('every relay computes the same event key for a webhook alert', () => {
     const hooked = incident({ source: 'alertmanager' })
     expect(eventKey(hooked, 'firing', 1)).toBe(eventKey({ ...hooked, id: 8 }, 'firing', 2))
     expect(kinds.map((kind) => eventKey(hooked, kind, 5))).toEqual([
@@ -45,7 +45,7 @@ describe('the key of an event', () => {
     ])
   })
 
-  test('of what was decided here stays, though its begin is moved with the clock', () => {
+  test('the event key of a local alert does not change when a clock change moves its start', () => {
     expect(kinds.map((kind) => eventKey(incident({ startsMs: 9_999 }), kind, 5))).toEqual([
       'f:firing:#7',
       'f:resolved:#7',
@@ -56,12 +56,12 @@ describe('the key of an event', () => {
     ])
   })
 
-  test('goes with its incident', () => {
+  test('an event carries the ID and key of its incident', () => {
     expect(eventOf(incident(), 'firing', 5)).toEqual({ incident: 7, kind: 'firing', atMs: 5, key: 'f:firing:#7' })
   })
 })
 
-describe('a summary', () => {
+describe('summaries', () => {
   test.each([
     [{ summary: ' pve1 is down ' }, {}, 'pve1 is down'],
     [{ title: 'pve1 is down' }, {}, 'pve1 is down'],
@@ -69,17 +69,17 @@ describe('a summary', () => {
     [{}, { instance: 'pve1:9100', job: 'node' }, 'HostDown (pve1:9100)'],
     [{}, {}, 'HostDown'],
     [{}, { alertname: '' }, 'unnamed alert'],
-  ])('of %j and %j is %s', (annotations, labels, expected) => {
+  ])('the summary for the annotations %j and labels %j is %s', (annotations, labels, expected) => {
     expect(summaryOf({ annotations, labels: { alertname: 'HostDown', ...labels } })).toBe(expected)
   })
 
-  test('and a description may be missing', () => {
+  test('the description is empty if missing, and falls back to the message annotation', () => {
     expect(descriptionOf({ annotations: {}, labels: {} })).toBe('')
     expect(descriptionOf({ annotations: { message: 'x' }, labels: {} })).toBe('x')
   })
 })
 
-test('the loudest', () => {
+test('the highest of several severities is selected, with info as the default', () => {
   expect(loudest(['info', 'critical', 'warning'])).toBe('critical')
   expect(loudest(['critical', 'emergency'])).toBe('emergency')
   expect(loudest([])).toBe('info')
@@ -88,7 +88,7 @@ test('the loudest', () => {
 describe('muting', () => {
   const cause = { by: 'silence' as const, silence }
 
-  test('is noted once, with who and why', () => {
+  test('muting an incident is recorded once, with the author and reason', () => {
     const step = reviewed(incident(), cause, NOW)
     expect(step).toMatchObject({ incident: { muted: { by: 'silence', id: 3, sinceMs: NOW } }, events: [] })
     expect(step?.lines).toEqual([{ kind: 'muted', sentence: 'It is silenced by anna (silence 3: a new disk).' }])
@@ -96,13 +96,13 @@ describe('muting', () => {
     expect(reviewed(incident(), undefined, NOW)).toBeUndefined()
   })
 
-  test('into another alert names it', () => {
+  test('an inhibited incident names the alert that inhibits it', () => {
     expect(whyMuted({ by: 'inhibition', source: incident() })).toBe(
       'It is inhibited by another alert: HostDown (pve1).',
     )
   })
 
-  test('and its end sends what still fires: for the first time, or again', () => {
+  test('unmuting sends a firing incident, either for the first time or as a reminder', () => {
     const silenced = muted(incident({ told: false }), cause, NOW)
     expect(reviewed(silenced, undefined, NOW)).toMatchObject({ events: ['firing'] })
     expect(reviewed({ ...silenced, told: true }, undefined, NOW)).toMatchObject({ events: ['reminder'] })
@@ -123,38 +123,38 @@ describe('muting', () => {
     ['inhibited after it was sent', { muted: { by: 'inhibition', id: 3, sinceMs: 1 } }, ['resolved'], ['resolved']],
     ['louder while it is silenced', { muted: { by: 'silence', id: 3, sinceMs: 1 } }, ['escalated', 'reminder'], []],
     ['changed while it is folded', { muted: { by: 'inhibition', id: 3, sinceMs: 1 } }, ['update'], ['update']],
-  ])('%s', (_, more, events, expected) => {
+  ])('muting filters the events of an incident: %s', (_, more, events, expected) => {
     expect(notifiable(incident(more), events)).toEqual(expected)
   })
 })
 
-describe('a reminder', () => {
+describe('reminders', () => {
   const HOUR = 3_600_000
 
-  test('comes at multiples of its period, so that two relays mean the same', () => {
+  test('reminders are due at multiples of their period, so that two relays agree on them', () => {
     const at = (nowMs: number) => nextReminderMs(incident({ startsMs: 0 }), 4 * HOUR, nowMs)
     expect(at(0)).toBe(4 * HOUR)
     expect(at(HOUR)).toBe(4 * HOUR)
     expect(at(4 * HOUR)).toBe(8 * HOUR)
-    // Not soon after it was sent late.
+    // No reminder follows soon after a late notification.
     expect(at(3 * HOUR)).toBe(8 * HOUR)
-    // A clock of its source that is ahead.
+    // The clock of the source is ahead.
     expect(nextReminderMs(incident({ startsMs: 10 * HOUR }), 4 * HOUR, 0)).toBe(14 * HOUR)
   })
 
-  test('does not come where nobody wants it, or somebody has it, or it is over', () => {
+  test('no reminder is due if reminders are off, or the incident is acknowledged or resolved', () => {
     expect(nextReminderMs(incident(), 0, NOW)).toBeUndefined()
     expect(nextReminderMs(incident({ status: 'resolved' }), HOUR, NOW)).toBeUndefined()
     expect(nextReminderMs(incident({ acknowledged: { by: 'a', atMs: 1, comment: '' } }), HOUR, NOW)).toBeUndefined()
   })
 
-  test('is noted when it is sent', () => {
+  test('sending a notification schedules the next reminder', () => {
     expect(notifiedNow(incident({ told: false }), HOUR, 100)).toMatchObject({ told: true, remindAtMs: 100 + HOUR })
     expect(notifiedNow(incident({ told: false, remindAtMs: 5 }), 0, 100).remindAtMs).toBeUndefined()
   })
 })
 
-test('an acknowledgement ends reminders, and changes the messages', () => {
+test('an acknowledgement stops reminders and updates the messages', () => {
   const step = acknowledged(incident({ remindAtMs: 5 }), 'anna', 'on my way', NOW)
   expect(step.incident).toMatchObject({ acknowledged: { by: 'anna', atMs: NOW, comment: 'on my way' } })
   expect(step.incident).not.toHaveProperty('remindAtMs')
@@ -163,7 +163,7 @@ test('an acknowledgement ends reminders, and changes the messages', () => {
   expect(acknowledged(incident(), 'anna', '', NOW).lines[0]?.sentence).toBe('anna acknowledged it.')
 })
 
-test('a note is a line for each incident that it is about', () => {
+test('a note adds a timeline entry to each matching incident', () => {
   const note = { kind: 'note' as const, host: 'pve1', code: 'outlets-off', sentence: 'Every outlet is off.', atMs: 5 }
   const steps = takeNote(note, [incident(), incident({ id: 8 })])
   expect(steps.map(({ events, lines }) => [events, lines])).toEqual([

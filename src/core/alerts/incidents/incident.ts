@@ -11,25 +11,25 @@ import {
 } from '../../alert-catalog/types.ts'
 import { spell } from '../../phrase.ts'
 
-/** An incident that has no row yet. */
+/** An incident that has not been stored yet. */
 export type NewIncident = Omit<Incident, 'id'>
 
 export type Line = { readonly kind: TimelineKind; readonly sentence: string }
 
-/** What comes of something for one incident: the row to write, new lines of its story, and what is to be sent, in order. */
+/** A change to one incident: the row to write, the new timeline entries, and the events to send, in order. */
 export type IncidentStep = {
-  /** A new one has no id. */
+  /** A new incident has no ID. */
   readonly incident: Incident | NewIncident
   readonly lines: readonly Line[]
   readonly events: readonly AlertEventKind[]
 }
 
-/** Whether it has a row already. */
+/** Reports whether the incident has been stored. */
 export function hasRow(incident: Incident | NewIncident): incident is Incident {
   return 'id' in incident
 }
 
-/** The row of an alert that nothing is known of. */
+/** Creates an incident for an alert that has not been seen before. */
 export function newIncident(update: AlertUpdate, status: Incident['status'], nowMs: number): NewIncident {
   const { fingerprint, source, severity, labels, annotations, link, extra, startsMs } = update
   return {
@@ -47,7 +47,7 @@ export function newIncident(update: AlertUpdate, status: Incident['status'], now
   }
 }
 
-/** A person has it: nobody is reminded, and no further step of a chain that waits for a person is taken. */
+/** Acknowledges an incident. This stops reminders, and stops escalation chains that wait for an acknowledgement. */
 export function acknowledged(incident: Incident, by: string, comment: string, nowMs: number): IncidentStep {
   const { remindAtMs: _, ...rest } = incident
   return {
@@ -58,8 +58,8 @@ export function acknowledged(incident: Incident, by: string, comment: string, no
 }
 
 /**
- * When an incident is sent again if it still fires then: at a multiple of the period after its begin, so that two relays
- * mean the same reminder, and not before half a period. Undefined where nobody wants that.
+ * Returns the time of the next reminder, or undefined if none is needed. It is a multiple of the period after the
+ * start, so that two relays agree on it, and is at least half a period from now.
  */
 export function nextReminderMs(
   { startsMs, status, acknowledged }: Pick<Incident, 'startsMs' | 'status' | 'acknowledged'>,
@@ -71,7 +71,7 @@ export function nextReminderMs(
   return startsMs + Math.max(1, Math.ceil((earliestMs - startsMs) / everyMs)) * everyMs
 }
 
-/** The incident once its notification is on its way, with the time of the next reminder. */
+/** Marks the incident as notified and schedules its next reminder. */
 export function notifiedNow(incident: Incident, everyMs: number, nowMs: number): Incident {
   const { remindAtMs: _, ...rest } = incident
   const remindAtMs = nextReminderMs(incident, everyMs, nowMs)
@@ -80,7 +80,7 @@ export function notifiedNow(incident: Incident, everyMs: number, nowMs: number):
 
 type Keyed = Pick<Incident, 'id' | 'fingerprint' | 'source' | 'severity' | 'startsMs'>
 
-/** Alerts that the other relay gets as well. */
+/** The sources whose alerts the other relay also receives. */
 const FROM_HOOKS: readonly AlertSource[] = ['alertmanager', 'proxmox', 'generic']
 
 export function isFromHook({ source }: Pick<Incident, 'source'>): boolean {
@@ -88,9 +88,9 @@ export function isFromHook({ source }: Pick<Incident, 'source'>): boolean {
 }
 
 /**
- * The key of a fact, the same whoever sends it: two relays that got the same hook agree on it. Of what was decided here
- * nobody else knows, and its begin may be moved when the clock is set: there the incident stands for it. What may be sent
- * more than once has what tells one time from the other: an escalation its severity, a reminder or an update its time.
+ * Returns the deduplication key of an event. Two relays that receive the same webhook compute the same key. Local
+ * alerts use the incident ID instead of the start time, which can shift when the clock is set. Events that can repeat
+ * get a suffix: the severity for an escalation, and the time for a reminder or an update.
  */
 export function eventKey(incident: Keyed, kind: AlertEventKind, atMs: number): string {
   const begin = isFromHook(incident) ? incident.startsMs : `#${incident.id}`
@@ -105,10 +105,10 @@ export function eventOf(incident: Keyed, kind: AlertEventKind, atMs: number): Al
 
 type Described = { readonly labels: Labels; readonly annotations: Labels }
 
-/** Labels that say best what an alert without a summary is about, in this order. */
+/** The labels that identify the subject of an alert without a summary, in order of preference. */
 const SUBJECTS = ['host', 'node', 'instance', 'device', 'guest', 'job']
 
-/** One line that says what it is; its name and subject where the source gave no summary. */
+/** Returns the alert's one-line summary, or its name and subject if the source provided none. */
 export function summaryOf({ labels, annotations }: Described): string {
   const given = textOf(annotations, 'summary') || textOf(annotations, 'title')
   if (given !== '') return given
@@ -121,7 +121,7 @@ export function descriptionOf({ annotations }: Described): string {
   return textOf(annotations, 'description') || textOf(annotations, 'message')
 }
 
-/** 0 is the quietest. */
+/** Returns the rank of a severity, where 0 is the lowest. */
 export function loudness(severity: AlertSeverity): number {
   return ALERT_SEVERITIES.indexOf(severity)
 }
@@ -130,7 +130,7 @@ export function loudest(severities: readonly AlertSeverity[]): AlertSeverity {
   return severities.reduce((one, other) => (loudness(other) > loudness(one) ? other : one), 'info')
 }
 
-/** `It is over after 15 min.` */
+/** Returns a sentence such as `It is over after 15 min.` */
 export function overAfter(startsMs: number, endsMs: number): string {
   return endsMs > startsMs ? `It is over after ${spell(endsMs - startsMs)}.` : 'It is over.'
 }

@@ -32,7 +32,7 @@ type Known = {
   readonly wasNotified?: boolean
 }
 
-/** What comes of an update: `new`, or the id of the incident; its status; its events; its lines. */
+/** Summarizes the result of an update: the incident ID or `new`, its status, its events and its timeline entries. */
 function taken(what: AlertUpdate, { firing, last = firing, story = [], wasNotified = false }: Known = {}) {
   return takeUpdate(what, { firing, last, story: () => story, wasNotified: () => wasNotified }, NOW).map((step) => ({
     of: hasRow(step.incident) ? step.incident.id : 'new',
@@ -46,7 +46,7 @@ function taken(what: AlertUpdate, { firing, last = firing, story = [], wasNotifi
 }
 
 describe('an alert that fires', () => {
-  test('for the first time opens an incident', () => {
+  test('an alert that fires for the first time opens an incident', () => {
     const [step, ...others] = taken(update())
     expect(others).toEqual([])
     expect(step).toMatchObject({ of: 'new', status: 'firing', startsMs: 500_000, events: ['firing'] })
@@ -54,7 +54,7 @@ describe('an alert that fires', () => {
     expect(step?.incident).toMatchObject({ told: false, updatedMs: NOW, labels })
   })
 
-  test('and fires again is the same, with what it says now', () => {
+  test('a repeated firing update refreshes the existing incident', () => {
     const again = update({ annotations: { summary: 'pve1 is still down' }, link: 'https://example.org/' })
     const [step] = taken(again, { firing: incident() })
     expect(step).toMatchObject({ of: 7, events: [], lines: [], startsMs: 500_000 })
@@ -62,11 +62,11 @@ describe('an alert that fires', () => {
     expect(step?.incident.link).toBe('https://example.org/')
   })
 
-  test('since an earlier time than we knew is the same', () => {
+  test('a firing update with an earlier start time belongs to the existing incident', () => {
     expect(taken(update({ startsMs: 400_000 }), { firing: incident() })).toMatchObject([{ of: 7, startsMs: 500_000 }])
   })
 
-  test('and gets louder is sent again, and needs a word again', () => {
+  test('an alert whose severity rises is sent again and needs a new acknowledgement', () => {
     const acknowledged = { by: 'anna', atMs: 1, comment: '' }
     const firing = incident({ severity: 'warning', acknowledged })
     const [step] = taken(update(), { firing })
@@ -78,12 +78,12 @@ describe('an alert that fires', () => {
     expect(step?.incident.severity).toBe('critical')
   })
 
-  test('and gets quieter changes its messages only', () => {
+  test('an alert whose severity falls only edits its messages', () => {
     const [step] = taken(update({ severity: 'info' }), { firing: incident() })
     expect(step).toMatchObject({ events: ['update'], lines: ['changed: It was critical and is info now.'] })
   })
 
-  test('again ends the old, whose end was lost, and opens another', () => {
+  test('an alert that starts again closes the incident whose resolution was lost, and opens a new one', () => {
     const source = 'alertmanager'
     const [old, fresh] = taken(update({ source, startsMs: 700_000 }), { firing: incident({ source }) })
     expect(old).toMatchObject({ of: 7, status: 'resolved', endsMs: 700_000, events: ['resolved'] })
@@ -92,76 +92,76 @@ describe('an alert that fires', () => {
   })
 
   test.each(['own', 'deadman', 'generic', 'proxmox'] as const)(
-    'with another time (%s) was only sent again',
+    'a firing update from %s with a different start time counts as a repeat',
     (source) => {
       const steps = taken(update({ source, startsMs: 700_000 }), { firing: incident({ source }) })
       expect(steps).toMatchObject([{ of: 7, status: 'firing', startsMs: 500_000, events: [] }])
     },
   )
 
-  test('after its end is a new incident', () => {
+  test('an alert that fires after its resolution opens a new incident', () => {
     expect(taken(update({ startsMs: 700_000 }), { last: over() })).toMatchObject([{ of: 'new', startsMs: 700_000 }])
   })
 
-  test('after its end with the old begin is sent all the same: it begins after that end', () => {
+  test('an alert that fires again with its old start time is sent, and starts after the previous end', () => {
     expect(taken(update(), { last: over() })).toMatchObject([{ of: 'new', startsMs: 600_001, events: ['firing'] }])
   })
 
-  test('and turns out to be ours is ours', () => {
+  test('an incident becomes built-in when the watchdog reports the same alert', () => {
     const [step] = taken(update(), { firing: incident({ source: 'alertmanager' }) })
     expect(step?.incident.source).toBe('own')
   })
 })
 
-describe('an alert that is over', () => {
+describe('an alert that resolves', () => {
   const ended = (more: Partial<AlertUpdate> = {}) => update({ status: 'resolved', endsMs: 800_000, ...more })
 
-  test('ends its incident', () => {
+  test('a resolution ends its incident', () => {
     const [step] = taken(ended({ annotations: { runbook: 'x' } }), { firing: incident() })
     expect(step).toMatchObject({ of: 7, status: 'resolved', endsMs: 800_000, events: ['resolved'] })
     expect(step?.lines).toEqual(['resolved: It is over after 5 min.'])
     expect(step?.incident.annotations).toEqual({ summary: 'pve1 is down', runbook: 'x' })
   })
 
-  test('without a time of its end is over now', () => {
+  test('a resolution without an end time takes effect now', () => {
     const { endsMs: _, ...rest } = ended()
     expect(taken(rest, { firing: incident() })).toMatchObject([{ endsMs: NOW }])
   })
 
-  test('never ends before it began', () => {
+  test('an incident never ends before it started', () => {
     const firing = incident({ startsMs: 900_000 })
     expect(taken(ended({ startsMs: 900_000 }), { firing })).toMatchObject([{ status: 'resolved', endsMs: 900_000 }])
   })
 
-  test('but long before it fired again says nothing of that', () => {
+  test('a delayed resolution of an earlier incident does not end the current one', () => {
     const late = ended({ source: 'alertmanager', endsMs: 600_000 })
     expect(taken(late, { firing: incident({ source: 'alertmanager', startsMs: 700_000 }) })).toEqual([])
   })
 
-  test('comes in its order where it is decided here, though the clock was set back', () => {
+  test('the resolution of a local alert applies even if the clock was set back', () => {
     expect(taken(ended({ endsMs: 600_000 }), { firing: incident({ startsMs: 700_000 }) })).toMatchObject([
       { of: 7, status: 'resolved', endsMs: 700_000, events: ['resolved'] },
     ])
   })
 
-  test('a second time is no news', () => {
+  test('a duplicate resolution is ignored', () => {
     expect(taken(ended(), { last: over() })).toEqual([])
     expect(taken(ended({ startsMs: 500_000, endsMs: 900_000 }), { last: over() })).toEqual([])
   })
 
-  test('and was never known is sent whole', () => {
+  test('the resolution of an unknown alert sends both its start and its end', () => {
     const [step] = taken(ended())
     expect(step).toMatchObject({ of: 'new', status: 'resolved', endsMs: 800_000, events: ['firing', 'resolved'] })
     expect(step?.lines).toEqual(['fired: pve1 is down', 'resolved: It is over after 5 min.'])
   })
 
-  test('and fired unseen after the last end is sent whole', () => {
+  test('the resolution of a missed later incident sends both its start and its end', () => {
     expect(taken(ended({ startsMs: 700_000 }), { last: over() })).toMatchObject([
       { of: 'new', startsMs: 700_000, endsMs: 800_000, events: ['firing', 'resolved'] },
     ])
   })
 
-  test('without a begin of its own, after its end, is said again and again by some: no news', () => {
+  test('repeated resolutions without their own start time are ignored', () => {
     expect(taken(ended({ startsMs: 800_000 }), { last: over() })).toEqual([])
     expect(taken(ended({ startsMs: 800_000 }))).toMatchObject([{ events: ['firing', 'resolved'] }])
   })
@@ -170,43 +170,43 @@ describe('an alert that is over', () => {
 describe('a notice', () => {
   const notice = update({ status: 'notice' })
 
-  test('is sent once', () => {
+  test('a notice is sent once', () => {
     const [step] = taken(notice)
     expect(step).toMatchObject({ of: 'new', status: 'notice', events: ['notice'], lines: ['fired: pve1 is down'] })
     const last = incident({ status: 'notice' })
     expect(taken(notice, { last })).toEqual([])
     expect(taken({ ...notice, startsMs: 600_000 }, { last })).toMatchObject([{ of: 'new' }])
-    // Sent again by one who did not hear our answer, after another.
+    // A sender that missed the response retries after a newer notice.
     expect(taken({ ...notice, startsMs: 400_000 }, { last, wasNotified: true })).toEqual([])
     expect(taken({ ...notice, startsMs: 400_000 }, { last })).toMatchObject([{ of: 'new' }])
   })
 
-  test('does not touch what fires', () => {
+  test('a notice does not affect a firing incident', () => {
     expect(taken(notice, { firing: incident() })).toMatchObject([{ of: 'new', status: 'notice' }])
   })
 })
 
-describe('an alert of ours that comes back by Alertmanager', () => {
+describe('a built-in alert that comes back from Alertmanager', () => {
   const back = update({ source: 'alertmanager' })
 
-  test('is no second incident, and is offered to those who do not have it', () => {
+  test('an echo from Alertmanager opens no second incident, and is offered to receivers that lack it', () => {
     const [step, ...others] = taken(back, { firing: incident() })
     expect(others).toEqual([])
     expect(step).toMatchObject({ of: 7, events: ['firing'], lines: ['note: It came back by Alertmanager.'] })
     expect(step?.incident).toEqual(incident())
   })
 
-  test('is noted once', () => {
+  test('an echo from Alertmanager is noted in the timeline once', () => {
     const story = [{ incident: 7, atMs: 1, kind: 'note' as const, sentence: 'It came back by Alertmanager.' }]
     expect(taken(back, { firing: incident(), story })).toMatchObject([{ lines: [] }])
   })
 
-  test('as over does not end it: Alertmanager only lost sight of it', () => {
+  test('a resolved echo from Alertmanager does not end a built-in alert', () => {
     const steps = taken({ ...back, status: 'resolved', endsMs: 800_000 }, { firing: incident() })
     expect(steps).toMatchObject([{ of: 7, status: 'firing', events: [] }])
   })
 
-  test('as firing after its end is not reported: an end comes last', () => {
+  test('a firing echo from Alertmanager is not reported after the alert has resolved', () => {
     expect(taken(back, { last: over() })).toMatchObject([{ status: 'resolved', events: [] }])
     const ended = { ...back, status: 'resolved' as const, endsMs: 600_000 }
     expect(taken(ended, { last: over() })).toMatchObject([{ events: ['resolved'] }])

@@ -1,21 +1,21 @@
 import type { AlertNote, AlertSource, AlertUpdate, Incident, TimelineEntry } from '../../alert-catalog/types.ts'
 import { type IncidentStep, type Line, loudness, newIncident, overAfter, summaryOf } from './incident.ts'
 
-/** What is known of a fingerprint: the incident that fires, and the newest, whatever became of it. */
+/** The stored incidents for a fingerprint: the one that is firing, and the most recent one in any state. */
 export type Known = {
   readonly firing: Incident | undefined
   readonly last: Incident | undefined
-  /** Whether somebody was notified of it, or is to be: of a notice that came before the last one. */
+  /** Reports whether a notification was sent or queued for a notice that is older than the most recent one. */
   readonly wasNotified: () => boolean
-  /** An Alertmanager is given alerts, and may bring them back. */
+  /** True if alerts are forwarded to an Alertmanager, which may send them back. */
   readonly mayReturn?: boolean
-  /** The newest lines of an incident's story; asked for only where they matter. */
+  /** Loads the latest timeline entries of an incident. It is called only when they are needed. */
   readonly story: (incident: number) => readonly TimelineEntry[]
 }
 
 /**
- * What a source says of an alert, against what is known of it. Taking the same twice is taking it once, since a payload
- * may be sent again by one who did not hear our answer.
+ * Applies an alert update to the stored incidents. This is idempotent, because a sender that missed the response may
+ * send its payload again.
  */
 export function takeUpdate(update: AlertUpdate, known: Known, nowMs: number): readonly IncidentStep[] {
   const { firing, last } = known
@@ -38,18 +38,18 @@ export function takeUpdate(update: AlertUpdate, known: Known, nowMs: number): re
   }
 }
 
-/** One who did not hear our answer sends it again, perhaps after another one of the same kind. */
+/** Detects a retry of a notice, which may arrive after a newer notice with the same fingerprint. */
 function isSameNotice({ startsMs }: AlertUpdate, last: Incident, { wasNotified }: Known): boolean {
   return startsMs === last.startsMs || (startsMs < last.startsMs && wasNotified())
 }
 
 /**
- * Sources that say when an alert began, and of which an end may have been lost. What is decided here comes whole and in
- * its order; others only send again what they sent.
+ * The sources that report start times and whose resolutions can get lost, so that a later start means a new incident.
+ * Local alerts arrive complete and in order, and other sources only repeat what they sent before.
  */
 const MAY_BEGIN_AGAIN: readonly AlertSource[] = ['alertmanager']
 
-/** An alert fires. */
+/** Handles an update with the status `firing`. */
 function takeFiring(
   update: AlertUpdate,
   firing: Incident | undefined,
@@ -72,7 +72,7 @@ function takeFiring(
   ]
 }
 
-/** The end of something that was never heard of: it is sent whole, since nothing may be lost. */
+/** Handles the resolution of an unknown alert. Both its start and its end are sent, so that nothing is lost. */
 function openedAndOver(update: AlertUpdate, endsMs: number, nowMs: number): IncidentStep {
   const { incident, lines, events } = opened(update, nowMs)
   return {
@@ -91,20 +91,20 @@ function opened(update: AlertUpdate, nowMs: number): IncidentStep {
 }
 
 /**
- * What fires after its end with a begin from before it (an Alertmanager that lost sight of it for a while sends the old
- * begin again) is a new incident all the same. It begins after that end, or it would pass for one that was sent.
+ * Returns the start time for a new incident. An Alertmanager that briefly lost an alert resends it with its old start
+ * time. The start is then moved after the previous end, so that the new incident is not dropped as a duplicate.
  */
 function beginAfter(last: Incident | undefined, startsMs: number): number {
   const endedMs = last?.status === 'resolved' ? last.endsMs : undefined
   return endedMs !== undefined && startsMs <= endedMs ? endedMs + 1 : startsMs
 }
 
-/** The same again: what it says is kept, and only a higher severity notifies. */
+/** Updates an incident that is already firing. Only an increase in severity triggers a new notification. */
 function goesOn(firing: Incident, update: AlertUpdate, nowMs: number): IncidentStep {
   const { severity, annotations, labels, link, extra } = update
   const incident: Incident = {
     ...firing,
-    // An alert of ours that was first heard of by another way is ours: only we end it.
+    // A built-in alert may first arrive through another source, but only the watchdog may resolve it.
     source: update.source === 'own' ? 'own' : firing.source,
     severity,
     annotations,
@@ -124,7 +124,7 @@ function goesOn(firing: Incident, update: AlertUpdate, nowMs: number): IncidentS
 
 const AGAIN = 'It was acknowledged at a lower severity and must be acknowledged again.'
 
-/** An alert is over. */
+/** Handles an update with the status `resolved`. */
 function takeResolved(
   update: AlertUpdate,
   firing: Incident | undefined,
@@ -144,7 +144,7 @@ function takeResolved(
         ...firing,
         status: 'resolved',
         endsMs: over,
-        // Prometheus keeps the annotations of the last firing; other sources send none with an end.
+        // Prometheus repeats the last annotations in a resolution, but other sources send none.
         annotations: { ...firing.annotations, ...annotations },
         ...(link === undefined ? {} : { link }),
         updatedMs: nowMs,
@@ -156,8 +156,8 @@ function takeResolved(
 }
 
 /**
- * The end of an earlier firing that was long on its way. What is decided here comes in its order, whatever the clock was
- * set to meanwhile.
+ * Detects a delayed resolution that belongs to an earlier incident. Local alerts always arrive in order, even if the
+ * clock was changed.
  */
 function isOfEarlier({ source, startsMs }: AlertUpdate, endsMs: number, firing: Incident): boolean {
   if (source === 'own' || source === 'deadman') return false
@@ -165,8 +165,8 @@ function isOfEarlier({ source, startsMs }: AlertUpdate, endsMs: number, firing: 
 }
 
 /**
- * The end that is known already, reported again; or one without a begin of its own, which a source that always says that all
- * is fine sends again and again.
+ * Detects a duplicate resolution, or one without its own start time. Sources that regularly report success send the
+ * latter over and over.
  */
 function isOldNews(update: AlertUpdate, endsMs: number, last: Incident | undefined): boolean {
   if (last?.status !== 'resolved') return false
@@ -176,9 +176,9 @@ function isOldNews(update: AlertUpdate, endsMs: number, last: Incident | undefin
 const RETURNED = 'It came back by Alertmanager.'
 
 /**
- * An alert of ours that went to Alertmanager and came back by its hook. It is no second incident and changes nothing:
- * only we know whether it still holds. What it says is offered to the receivers again, and those that have it already
- * do not take it twice.
+ * Handles an alert that was forwarded to Alertmanager and came back through its webhook. This neither creates nor
+ * changes an incident, because the watchdog is the authority on its state. The event is offered to the receivers again,
+ * and is deduplicated for those that already have it.
  */
 export function takeReturn(update: AlertUpdate, own: Incident, story: readonly TimelineEntry[]): IncidentStep {
   const noted = story.some(({ kind, sentence }) => kind === 'note' && sentence === RETURNED)
@@ -191,8 +191,8 @@ export function takeReturn(update: AlertUpdate, own: Incident, story: readonly T
 }
 
 /**
- * `mayReturn`: an Alertmanager is given alerts. It then brings back those of scripts and of Proxmox as well, and that it takes
- * one for resolved only says that it heard nothing of us for a while.
+ * Reports whether an update is the echo of a forwarded alert. If `mayReturn` is set, alerts from scripts and Proxmox
+ * come back too. A resolution of such an echo only means that Alertmanager received no resend for a while.
  */
 function isReturn(update: AlertUpdate, known: Incident | undefined, mayReturn = false): known is Incident {
   if (known === undefined || update.source === known.source) return false
@@ -201,7 +201,7 @@ function isReturn(update: AlertUpdate, known: Incident | undefined, mayReturn = 
   return mayReturn && update.source === 'alertmanager' && isSame
 }
 
-/** A line for the story of each incident of ours that fires and is about the same; messages of it are edited. */
+/** Adds a note to the timeline of each given incident, and triggers an edit of its messages. */
 export function takeNote(note: AlertNote, about: readonly Incident[]): readonly IncidentStep[] {
   return about.map((incident) => ({
     incident,

@@ -7,8 +7,8 @@ import type { HostPolicy } from '../../state/policy.ts'
 const observed = (holds: boolean, sentence: string, subject = 'discord') =>
   ({ kind: 'observed', name: 'WatchdogDeadLetters', subject, holds, sentence }) as const
 
-describe('what another part observes', () => {
-  test('fires once, is kept in the history, and ends by its own word', () => {
+describe('observed alerts', () => {
+  test('an observed alert fires once, is recorded in the history, and resolves with the reported text', () => {
     const rig = new Rig()
     const begun = rig.change(undefined, observed(true, '3 messages have expired.'))
     expect(begun.words).toEqual(['WatchdogDeadLetters firing'])
@@ -27,7 +27,7 @@ describe('what another part observes', () => {
   const stale = (rig: Rig, holds: boolean) =>
     rig.change(undefined, { kind: 'observed', name: 'PveViewStale', subject: 'home/pve2', holds, sentence: 'x' })
 
-  test('that flickers while a node boots is neither reported nor written down', () => {
+  test('an observed condition that flickers during a boot is neither reported nor recorded', () => {
     const rig = new Rig()
     for (let times = 0; times < 21; times += 1) {
       for (const holds of [true, false]) {
@@ -41,7 +41,7 @@ describe('what another part observes', () => {
     expect(rig.state.alerts).toEqual({})
   })
 
-  test('that flickers on and on is reported once its time in trouble adds up, and once again when it is over', () => {
+  test('a constantly flickering condition is reported once its failures add up, and again when it ends', () => {
     const rig = new Rig()
     const words: string[] = []
     for (let minutes = 0; minutes < 20; minutes += 1) {
@@ -56,7 +56,7 @@ describe('what another part observes', () => {
     expect([over.words, over.events.map(({ code }) => code)]).toEqual([['PveViewStale resolved'], ['trouble-over']])
   })
 
-  test('is distinguished by its subject, and stays as it was over a restart until somebody says more', () => {
+  test('observed alerts are distinct by subject, and survive a restart unchanged', () => {
     const rig = new Rig()
     rig.change(undefined, observed(true, 'a', 'discord'))
     rig.change(undefined, observed(true, 'b', 'ntfy'))
@@ -68,14 +68,14 @@ describe('what another part observes', () => {
     expect(rig.state.alerts['WatchdogDeadLetters/discord']?.state).toBe('firing')
   })
 
-  test('is not even kept in the history where it is disabled', () => {
+  test('a disabled observed alert is not recorded in the history', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogDeadLetters'] })
     const { all, events } = rig.change(undefined, observed(true, 'x'))
     expect([all, events]).toEqual([[], []])
   })
 
-  test('that waits for its time fires with what was said last', () => {
+  test('a pending observed alert fires with its latest description', () => {
     const rig = new Rig()
     const failing = (sentence: string) => ({ ...observed(true, sentence), name: 'WatchdogUplinkDown' }) as const
     rig.change(undefined, failing('It answers 502.'))
@@ -85,16 +85,19 @@ describe('what another part observes', () => {
     expect(rig.change().only.annotations.description).toBe('It answers 404.')
   })
 
-  test.each(['ProxmoxHostDown', 'WatchdogLate', 'Nonsense', 'constructor'])('may not be %s', (name) => {
-    const rig = new Rig()
-    const input = { ...observed(true, 'x'), name } as never
-    expect(rig.change(undefined, input).all).toEqual([])
-    expect(rig.state.alerts).toEqual({})
-  })
+  test.each(['ProxmoxHostDown', 'WatchdogLate', 'Nonsense', 'constructor'])(
+    'an observed input cannot raise %s',
+    (name) => {
+      const rig = new Rig()
+      const input = { ...observed(true, 'x'), name } as never
+      expect(rig.change(undefined, input).all).toEqual([])
+      expect(rig.state.alerts).toEqual({})
+    },
+  )
 })
 
-describe('the order of what is announced', () => {
-  test('what begins, then what is noted, then what ends', () => {
+describe('the order of updates', () => {
+  test('firing alerts are announced first, then notes, then resolutions', () => {
     const rig = new Rig()
     rig.plan({}, [{ offCommittedAt: rig.now }])
     const { all } = rig.change((draft) => {
@@ -113,7 +116,7 @@ describe('the order of what is announced', () => {
     ])
   })
 
-  test('a reload and a start look at everything', () => {
+  test('a reload or start evaluates all conditions', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['OutletMappingSuspect', 'PowerDeviceIdentityMismatch'] })
     rig.record('pve2', { mappingSuspect: { at: rig.now, sentence: 'In doubt.' } })
@@ -131,7 +134,7 @@ describe('the order of what is announced', () => {
 describe('notes', () => {
   const note = { code: 'refused', sentence: 'It is not power-cycled now.' } as const
 
-  test('are made of the events of a host that an alert is about, and of no other', () => {
+  test('timeline notes are created only for hosts that have an alert', () => {
     const rig = new Rig()
     expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
     rig.host('pve2', { verdict: 'down', failures: 3 })
@@ -146,13 +149,13 @@ describe('notes', () => {
     expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toEqual([])
   })
 
-  test('begin while the alert still waits for its time', () => {
+  test('timeline notes are created while the alert is still pending', () => {
     const rig = new Rig()
     rig.host('pve2', { verdict: 'unknown', unknownRounds: 3 })
     expect(rig.report('refused', note.sentence, { host: 'pve2' }).notes).toHaveLength(1)
   })
 
-  test('are made for devices, and for outlets by their device', () => {
+  test('timeline notes are created for devices, and for outlets through their device', () => {
     const rig = new Rig()
     rig.device({ identityOk: false })
     expect(rig.report('identity-accepted', 'Accepted.', { device: 'strip' }).notes).toMatchObject([{ device: 'strip' }])
@@ -163,7 +166,7 @@ describe('notes', () => {
     ])
   })
 
-  test('do not repeat what the alert itself says', () => {
+  test('timeline notes do not repeat the alert itself', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
       draft.put('hostsNow', 'pve2', hostNow('pve2', 'down', 3))
@@ -174,7 +177,7 @@ describe('notes', () => {
 })
 
 describe('a site of many hosts', () => {
-  /** Work is counted by what is read of the hosts, since time on a busy machine says nothing. */
+  /** Work is measured by counting reads of host state, because timing is unreliable on a busy machine. */
   function siteOf(count: number) {
     let reads = 0
     const template = POLICY.hosts[0] as HostPolicy
@@ -195,7 +198,7 @@ describe('a site of many hosts', () => {
     return { rig, all, reads: () => reads }
   }
 
-  test('of which each answers costs no look at any of them, and no change', () => {
+  test('a large site with only healthy hosts causes no host reads and no changes', () => {
     const { rig, all, reads } = siteOf(1_000)
     const before = rig.state
     expect(all('up').all).toEqual([])
@@ -203,7 +206,7 @@ describe('a site of many hosts', () => {
     expect(rig.state.alerts).toBe(before.alerts)
   })
 
-  test('that are all dead raises one alert for each, and costs in proportion', () => {
+  test('a large site with only dead hosts raises one alert per host, at linear cost', () => {
     const costs = [500, 1_000].map((count) => {
       const { rig, all, reads } = siteOf(count)
       expect(all('down').alerts).toHaveLength(count)

@@ -18,8 +18,8 @@ import { ORPHAN } from './operation-conditions.ts'
 import { isDisabled } from './update.ts'
 
 /**
- * The last slice of a decision: what begins or ends to hold by it is announced in its own transaction. `before` is the
- * state that the decision is made from.
+ * Updates the built-in alerts as the last step of a decision, so that they are committed in the same transaction as the
+ * changes that caused them. `before` is the state before the decision.
  */
 export function announce(draft: Draft, before: State, input: Input): void {
   const isFreshStart = input.kind === 'started' || input.kind === 'configured'
@@ -29,13 +29,13 @@ export function announce(draft: Draft, before: State, input: Input): void {
   for (const event of draft.events) takeEvent(sight, event)
   if (isFreshStart) discoverAll(sight)
   else discover(sight)
-  // Before the alerts take their steps: what ends in this very decision is noted to, as well.
+  // Collect the notes first, so that alerts that resolve in this decision still get theirs.
   const records = alertsIn(draft.state.alerts)
   const notes = notesOf(sight, records)
   const steps = stepAll(sight, records)
   const notices = noticesOf(sight)
   const { incoming } = draft
-  // What begins goes before what is noted to it, and that before its end.
+  // An alert must fire before it gets notes, and must get its notes before it resolves.
   if (steps !== undefined) append(incoming, steps.fired)
   if (notices !== undefined) append(incoming, notices)
   if (notes !== undefined) append(incoming, notes)
@@ -49,16 +49,16 @@ const PAIR_ALERTS = [
   'WatchdogPairMismatch',
 ] as const
 
-/** What was reported to an earlier process and nobody has written down: whoever knows will say it again. */
+/** Clears alerts whose cause was known only to the previous process. They are raised again if they still apply. */
 function forgetProcess(sight: Sight): void {
-  // A takeover goes the way of a start, but the process is the same.
+  // A takeover uses the same input as a start, but the process has not changed.
   const isTakeover = sight.state.roundNow.now?.pair !== undefined
   for (const { name, subject } of alertsIn(sight.state.alerts)) {
     const isOrphan = name === 'ProxmoxOutletNotOn' && subject.startsWith(ORPHAN)
     if (isOrphan) lower(sight, 'ProxmoxOutletNotOn', subject, '')
     if (isTakeover) continue
     if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') lower(sight, name, '', '')
-    // `pair` may have been removed, and with it whoever would end these.
+    // If `pair` was removed from the configuration, nothing else would ever resolve these alerts.
     const ofPair = PAIR_ALERTS.find((each) => each === name)
     if (ofPair !== undefined) lower(sight, ofPair, subject, 'It has not come back since the watchdog was restarted.')
   }
@@ -70,7 +70,7 @@ function observe(sight: Sight, { name, subject, holds, sentence, labels }: Extra
   else lower(sight, name, subject, sentence)
 }
 
-/** What happened and is not to be read off the state afterwards. */
+/** Raises and clears the alerts that depend on events and cannot be derived from the state. */
 function takeEvent(sight: Sight, { code, sentence, host, device, outlet }: Event): void {
   switch (code) {
     case 'cycle-failed':
@@ -98,7 +98,7 @@ function stepAll(sight: Sight, records: readonly AlertRecord[]): Steps | undefin
   return steps
 }
 
-/** What the alerts themselves say. */
+/** The events that already have an alert of their own, and so need no timeline note. */
 const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
   'host-silent',
   'host-down',
@@ -110,7 +110,7 @@ const SAID_BY_ALERTS: ReadonlySet<EventCode> = new Set<EventCode>([
   'identity-mismatch',
 ])
 
-/** Events about a host or device that one of these alerts is about: lines for its timeline. */
+/** Turns events into timeline notes if their host or device has an active alert. */
 function notesOf({ draft }: Sight, records: readonly AlertRecord[]): AlertNote[] | undefined {
   if (draft.events.length === 0 || records.length === 0) return undefined
   let open: Open | undefined
@@ -145,7 +145,7 @@ function noteOf(event: Event, open: Open): AlertNote | undefined {
 
 type Open = { readonly hosts: ReadonlySet<string>; readonly devices: ReadonlySet<string> }
 
-/** The hosts and devices that a pending or firing alert is about. */
+/** Returns the hosts and devices that have a pending or firing alert. */
 function openOf(records: readonly AlertRecord[]): Open {
   const hosts = new Set<string>()
   const devices = new Set<string>()

@@ -13,28 +13,32 @@ import { sinceMs, sinceStartMs } from '../../state/since.ts'
 import type { State } from '../../state/types.ts'
 import { type At, reached } from '../../time.ts'
 
-/** One alert with a begin and an end: when it holds, and its words. Words are made only when something is reported. */
+/** Defines when an alert fires and how it is described. The texts are built only when the alert is reported. */
 export type Condition = {
-  /** Whether anything that could end it has changed; while nothing has, a firing alert need not be judged again. */
+  /**
+   * Reports whether any state that could resolve the alert has changed. If not, a firing alert is not evaluated again.
+   */
   isTouched(before: State, after: State, subject: string): boolean
   judge(sight: Sight, subject: string, record: AlertRecord | undefined): Judgement
-  /** One line, the same from its firing to its end. */
+  /** Returns the one-line summary, which stays the same until the alert resolves. */
   summary(sight: Sight, subject: string): string
-  /** Why it fires: what was seen, and what is being done about it. */
+  /** Describes why the alert fires and what is being done about it. */
   why(sight: Sight, subject: string, record: AlertRecord): string
-  /** How it ended. */
+  /** Describes how the alert ended. */
   end(sight: Sight, subject: string, record: AlertRecord): string
 }
 
-/** Of what only a word begins and ends, which is a change of its own row. */
+/**
+ * The `isTouched` function for alerts that are raised and cleared explicitly, and so depend only on their own record.
+ */
 export const byWord = (): boolean => false
 
-/** `pve1`, or `outlet strip/3` for a target that is a bare outlet. */
+/** Returns a display name such as `pve1`, or `outlet strip/3` for an outlet without a host. */
 export function nameOf(target: string): string {
   return target.startsWith(OUTLET) ? `outlet ${target.slice(OUTLET.length)}` : target
 }
 
-/** Of what was raised: it holds until somebody says that it does not. */
+/** Reports whether an alert has been raised explicitly and not yet cleared. */
 export function isRaised(record: AlertRecord | undefined): boolean {
   return record?.raised?.holds === true
 }
@@ -46,11 +50,11 @@ export function wordOf(record: AlertRecord): string {
 /** The alert that reports each verdict. */
 const ALERT_OF_VERDICT = { down: 'ProxmoxHostDown', wedged: 'ProxmoxHostWedged', unknown: 'ProxmoxHostUnknown' }
 
-/** What alerts are judged by: the state at the end of a decision, and `before` it. */
+/** The context in which alerts are evaluated: the state before and after a decision. */
 export class Sight {
   readonly draft: Draft
   readonly before: State
-  /** A start or a reload: what was judged before was judged by another policy, or by another process. */
+  /** True after a start or reload, when earlier evaluations came from another process or another policy. */
   readonly isFreshStart: boolean
 
   constructor(draft: Draft, before: State, isFreshStart: boolean) {
@@ -83,17 +87,17 @@ export class Sight {
     return policyIndex(this.state.policy).device(name)
   }
 
-  /** Somebody has taken the host into their hands: maintenance, an update, or an OFF on request. */
+  /** Reports whether the host is in maintenance, being updated, or switched off on request. */
   isInHands(host: HostPolicy): boolean {
     return isInHands(this.state, host)
   }
 
-  /** Its silence is our own doing: its power is cut by a power operation, or was until a moment ago. */
+  /** Reports whether the watchdog caused the host to be down: a power operation has cut its power, or it is booting. */
   isDownByUs(host: HostPolicy): boolean {
     return this.#isBooting(host) || this.#isSwitched(host)
   }
 
-  /** It went down in good order, as its cluster or its journal reports: for a reboot, or for a while. */
+  /** Reports whether the cluster or the journal shows that the host was recently rebooted or shut down cleanly. */
   isStoppedInOrder(host: HostPolicy): boolean {
     const stop = feedsOf(this.state).peers[host.cluster]?.cleanStops[host.name]
     if (stop === undefined) return false
@@ -103,7 +107,7 @@ export class Sight {
   #isBooting(host: HostPolicy): boolean {
     const until = this.state.hosts[host.name]?.bootGraceUntil
     if (until === undefined || reached(until, this.now)) return false
-    // From another boot and a clock that was set back: it may not last longer than from our own start.
+    // The deadline may come from an earlier boot, and the clock may have been set back, so limit it by the uptime.
     return until.bootId === this.now.bootId || sinceStartMs(this.state, this.now) < host.bootGraceMs
   }
 
@@ -113,7 +117,7 @@ export class Sight {
     )
   }
 
-  /** The live operation for a host or bare outlet. */
+  /** Returns the active power operation for a host or an outlet. */
   operationFor(target: string): PowerOperation | undefined {
     return operationOn(this.state, target)
   }

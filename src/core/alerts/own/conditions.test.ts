@@ -370,17 +370,17 @@ const EXAMPLES: readonly Example[] = [
   ),
 ]
 
-/** Those about a cluster are raised by its own part, with words of its own; those about power and updates have tests of their own. */
+/** Cluster alerts are raised and described by the cluster rules. Power and update alerts have their own tests. */
 const exampled = (Object.keys(OWN_ALERTS) as ConditionName[]).filter(
   (name) => conditionOf(name) !== undefined && !/^(?:Pve|Update)/.test(name) && !Object.hasOwn(upsConditions, name),
 )
 
 describe('each alert', () => {
-  test('has its example', () => {
+  test('every built-in alert has an example', () => {
     expect(EXAMPLES.map(({ name }) => name).sort()).toEqual(exampled.sort())
   })
 
-  test.each(EXAMPLES)('$name fires in its time, with its words, and ends', (example) => {
+  test.each(EXAMPLES)('$name fires after its delay with the expected text, and resolves', (example) => {
     playExample(example)
   })
 })

@@ -27,7 +27,7 @@ for (const [name, condition] of Object.entries(ALL) as [ConditionName, Condition
   known.set(name, { name, alert: OWN_ALERTS[name], condition })
 }
 
-/** Undefined for a name of another version. */
+/** Looks up an alert by name. Returns undefined for names that only another version knows. */
 export function conditionOf(name: string): Known | undefined {
   return known.get(name)
 }

@@ -27,7 +27,7 @@ export const deviceConditions: Record<OfDevices, Condition> = {
     isTouched: byDevices,
     judge: ofDevice((now) => {
       if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
-      // It answers, if only to refuse us: that has its own alert.
+      // The device responds but rejects the request, which has its own alert.
       if (now.lastError?.code === REFUSED || now.lastError?.code === UNSUPPORTED) return 'over'
       return now.troubleTold ? 'holds' : 'unsure'
     }),
@@ -45,7 +45,7 @@ export const deviceConditions: Record<OfDevices, Condition> = {
     isTouched: byDevices,
     judge: ofDevice((now) => {
       if (now.reachable !== false) return now.reachable === true ? 'over' : 'unsure'
-      // One that does not answer at all says nothing about credentials.
+      // If the device does not respond at all, it is unknown whether the credentials are valid.
       return now.lastError?.code === REFUSED ? 'holds' : 'unsure'
     }),
     summary: (_sight, device) => `The power device ${device} refuses the watchdog’s credentials`,
@@ -56,7 +56,7 @@ export const deviceConditions: Record<OfDevices, Condition> = {
     isTouched: byDevices,
     judge: ofDevice((now) => {
       if (now.reachable === true || now.lastError?.code === REFUSED) return 'over'
-      // Not at the first failure: a device that is starting may answer anything.
+      // Do not fire on the first failure, because a device that is starting up may send invalid responses.
       return now.troubleTold && now.lastError?.code === UNSUPPORTED ? 'holds' : 'unsure'
     }),
     summary: (_sight, device) => `The power device ${device} speaks no supported protocol`,
@@ -80,7 +80,7 @@ export const deviceConditions: Record<OfDevices, Condition> = {
   OutletTripped: {
     ...protection,
     isTouched: (before, after) => before.devicesNow !== after.devicesNow || before.outlets !== after.outlets,
-    // It holds for as long as the outlet is off, even if the device has cooled down.
+    // The alert keeps firing while the outlet is off, even if the device has cooled down.
     judge: (sight, key, record) => (isOffByTrip(sight, key) ? 'holds' : protection.judge(sight, key, record)),
     why: (sight, key, record) =>
       protection.why(sight, key, record) ||
@@ -119,7 +119,7 @@ function ofDevice(judge: (now: DeviceNow) => Judgement) {
   }
 }
 
-/** A condition that holds while the last check of an outlet has found one of these faults. */
+/** Builds a condition that is true while the last check of an outlet found one of these faults. */
 function ofFaults(codes: readonly OutletFault['code'][], summary: string, end: string): Condition {
   const faultsOf = ({ state }: Sight, key: string) => {
     const { device, outlet } = partsOf(key)
@@ -155,7 +155,7 @@ function lastError({ state }: Sight, device: string): string {
   return sentence.endsWith('.') ? sentence : `${sentence}.`
 }
 
-/** A device's name holds no slash. */
+/** Splits `DEVICE/OUTLET` at the first slash. Device names cannot contain a slash. */
 export function partsOf(key: string): { readonly device: string; readonly outlet: string } {
   const [device = '', ...outlet] = key.split('/')
   return { device, outlet: outlet.join('/') }

@@ -12,7 +12,7 @@ import { hasCut, isCycle, isNotOn } from './operation-conditions.ts'
 
 const known = (names: readonly ConditionName[]) => names.map((name) => conditionOf(name) as Known)
 
-/** What a host that does not answer may have. */
+/** The alerts that can apply to a host that is not responding. */
 const WHILE_DEAD = known([
   'ProxmoxHostDown',
   'ProxmoxHostWedged',
@@ -20,7 +20,7 @@ const WHILE_DEAD = known([
   'ProxmoxRecoveryHeld',
   'ProxmoxWouldPowerCycle',
 ])
-/** What its record says, whether it answers or not. */
+/** The alerts that depend on the stored record of a host, whether or not the host responds. */
 const BY_NAMES = known(['OutletNameMismatch', 'OutletMissing'])
 const ON_RECORD = [...known(['ProxmoxMaxPowerCycles', 'OutletMappingSuspect']), ...BY_NAMES]
 const OF_MATCHING = known(['ProxmoxHostUnmatched'])
@@ -50,13 +50,13 @@ const OF_UPDATES = known(['UpdateStopped', 'UpdateLeftPaused'])
 const OF_OUTAGES = known(['PowerNodeNotOff', 'PowerHostNotBack'])
 
 /**
- * Finds alerts that begin to hold by what this decision changed. A host that answers costs one look at its verdict, one
- * that is known to be dead a few more.
+ * Finds the alerts whose conditions became true in this decision. For speed, only changed rows are examined, and hosts
+ * that are up or already known to be dead are skipped early.
  */
 export function discover(sight: Sight): void {
   const { changes } = sight.draft
   discoverOperations(sight)
-  // What is opened here is a change as well.
+  // Opening an alert appends to the changes, so fix the count before the loop.
   const count = changes.length
   for (let at = 0; at < count; at += 1) {
     const change = changes[at]
@@ -100,7 +100,7 @@ export function discover(sight: Sight): void {
   }
 }
 
-/** After a start and a reload everything is looked at: what was judged by another policy may hold now. */
+/** Evaluates all conditions. This is needed after a start or reload, because the policy may have changed. */
 export function discoverAll(sight: Sight): void {
   const { hosts, hostsNow, devicesNow, upsNow } = sight.state
   discoverOperations(sight)
@@ -124,7 +124,7 @@ function discoverOutage(sight: Sight): void {
   openWhatHolds(sight, OF_RETURNS, '')
 }
 
-/** Of the plan itself: by what its clusters have reported last. */
+/** Checks the power failure plan against the latest reports from its clusters. */
 function discoverPowerPlan(sight: Sight): void {
   const { ups } = sight.state.policy
   if (ups === undefined) return
@@ -132,7 +132,7 @@ function discoverPowerPlan(sight: Sight): void {
   for (const { name } of ups.units) openWhatHolds(sight, OF_BUDGETS, name)
 }
 
-/** There are never many operations, and what is overdue becomes so by itself. */
+/** Checks all power operations every time. There are few of them, and they can become overdue without any change. */
 function discoverOperations(sight: Sight): void {
   for (const operation of operationsIn(sight.state.intents)) {
     const isNew = sight.isFreshStart || sight.before.intents[operation.id] !== operation
@@ -147,7 +147,7 @@ function discoverDead(sight: Sight, host: string): void {
   openWhatHolds(sight, WHILE_DEAD, host)
 }
 
-/** Nothing has changed since it was looked at, and the alert that says so is there already. */
+/** Reports whether the host's verdict is unchanged and already has an active alert. */
 function isKnownDead(sight: Sight, host: string, now: HostNow): boolean {
   const was = sight.before.hostsNow[host]
   if (sight.isFreshStart || was === undefined || was.verdict !== now.verdict || was.heldTold !== now.heldTold)
@@ -180,7 +180,7 @@ function discoverDevice(sight: Sight, device: string): void {
   }
 }
 
-/** What a device has and calls its outlets is asked of each of its hosts. */
+/** Checks the configured outlets of each host against the outlets and names that the device reports. */
 function discoverNames(sight: Sight, device: string): void {
   for (const host of policyIndex(sight.state.policy).hostsOfDevice(device)) {
     if (outletDoubts(sight.state, host, device).length > 0) openWhatHolds(sight, BY_NAMES, host.name)

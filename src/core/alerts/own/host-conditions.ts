@@ -29,10 +29,10 @@ type Touched = Condition['isTouched']
 const byHands: Touched = (before, after) =>
   before.claims !== after.claims || before.outlets !== after.outlets || before.powerOutages !== after.powerOutages
 const byRecord: Touched = (before, after, host) => before.hosts[host] !== after.hosts[host]
-/** A host's life, and the hands that it is in. */
+/** Detects changes to a host's health, or to the requests and outages that take control of it. */
 const byLife: Touched = (before, after, host) =>
   before.hostsNow[host] !== after.hostsNow[host] || byHands(before, after, host)
-/** The same for an alert that no round can end which leaves the host with this verdict. */
+/** Detects the same changes, but ignores probe rounds that leave the host with the given verdict. */
 const byLifeUnless =
   (verdict: HostNow['verdict']): Touched =>
   (before, after, host) =>
@@ -109,7 +109,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
   },
   ProxmoxMaxPowerCycles: {
     isTouched: (before, after, host) => byRecord(before, after, host) || byHands(before, after, host),
-    // A sign of life is no health: the lock itself says when it is over.
+    // A reply does not prove that the host is healthy, so the alert lasts until the lockout is cleared.
     judge: ofLiveHost((sight, host) => (sight.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds')),
     summary: (_sight, host) => `Power cycles do not help ${host}: the watchdog has stopped trying`,
     why: (sight, host) =>
@@ -121,7 +121,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     judge: ofHost((_sight, _host, now) => {
       if (now === undefined || now.verdict === 'unknown') return 'unsure'
       if (now.refusedSince === undefined) return 'over'
-      // After a restart the hold is measured again: until it is long again, nothing says that it ended.
+      // After a restart the hold timer starts over. Keep the alert unchanged until the timer expires again.
       return now.heldTold === true ? 'holds' : 'unsure'
     }),
     summary: (_sight, host) => `${host} is dead, and its recovery is blocked`,
@@ -177,7 +177,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
   ),
 }
 
-/** What the devices themselves say against the configured outlets; it needs no look at the host. */
+/** Builds a condition for a mismatch between the configured outlets and those that the device reports. */
 function byDevice(
   code: OutletDoubt['code'],
   summary: (host: string) => string,
@@ -199,7 +199,7 @@ function byDevice(
   }
 }
 
-/** A host that is in somebody's hands, or not configured, alarms nobody. */
+/** Wraps a check so that the alert ends if the host is taken out of service on purpose or is no longer configured. */
 function ofLiveHost(judge: (sight: Sight, host: HostPolicy, record: AlertRecord | undefined) => Judgement) {
   return (sight: Sight, name: string, record: AlertRecord | undefined): Judgement => {
     const host = sight.host(name)
@@ -208,7 +208,7 @@ function ofLiveHost(judge: (sight: Sight, host: HostPolicy, record: AlertRecord 
   }
 }
 
-/** The same, and one that answers is healthy. */
+/** Wraps a check in the same way, and also treats the condition as over if the host is up. */
 function ofHost(
   judge: (sight: Sight, host: HostPolicy, now: HostNow | undefined, record: AlertRecord | undefined) => Judgement,
 ) {
@@ -239,7 +239,7 @@ function whyNot(now: HostNow | undefined): string {
   return now === undefined ? '' : whyNotCycled(now.refusals, now)
 }
 
-/** From its firing until the trouble was over, not until that was believed. */
+/** Formats the time from firing until the problem ended, excluding the delay before the alert resolves. */
 function lasted({ now }: Sight, { since, overSince }: AlertRecord): string {
   return spell(elapsedMs(since, overSince ?? now))
 }

@@ -13,7 +13,7 @@ const verdict = (rig: Rig, is: 'up' | 'down' | 'unknown') =>
   rig.host('pve2', { verdict: is, failures: is === 'up' ? 0 : 3 })
 
 describe('an alert', () => {
-  test('whose condition goes before its time is never reported, and leaves nothing', () => {
+  test('an alert whose condition ends while it is pending is not reported and leaves no record', () => {
     const rig = new Rig()
     isolated(rig)
     expect(row(rig)).toMatchObject({ state: 'pending', since: rig.now })
@@ -22,7 +22,7 @@ describe('an alert', () => {
     expect(rig.state.alerts).toEqual({})
   })
 
-  test('waits while nothing is known, and neither fires nor is forgotten', () => {
+  test('a pending alert neither fires nor is dropped while its condition is unknown', () => {
     const rig = new Rig()
     isolated(rig)
     rig.pass(2 * MINUTE)
@@ -31,7 +31,7 @@ describe('an alert', () => {
     expect(isolated(rig).words).toEqual(['WatchdogSelfIsolated firing'])
   })
 
-  test('keeps firing for a while after its end, and through what comes back within it', () => {
+  test('an alert keeps firing for a while after its condition ends, and through a relapse in that time', () => {
     const rig = new Rig()
     verdict(rig, 'down')
     verdict(rig, 'up')
@@ -44,7 +44,7 @@ describe('an alert', () => {
     expect(rig.change().words).toEqual(['ProxmoxHostDown resolved'])
   })
 
-  test('does not end while nothing is known', () => {
+  test('an alert does not resolve while its condition is unknown', () => {
     const rig = new Rig()
     verdict(rig, 'down')
     verdict(rig, 'up')
@@ -54,12 +54,12 @@ describe('an alert', () => {
     expect(verdict(rig, 'up').words).toEqual(['ProxmoxHostDown resolved'])
   })
 
-  test('survives a restart in every state', () => {
+  test('an alert survives a restart in every state', () => {
     const rig = new Rig()
     isolated(rig)
     rig.pass(30 * SECOND)
     expect(rig.restart().words).toEqual([])
-    // A new process knows nothing yet; the old one's half minute counts.
+    // The new process has no observations yet, but the half minute from the old one counts.
     rig.pass(29 * SECOND)
     expect(isolated(rig).words).toEqual(['WatchdogSelfIsolated firing'])
     expect(rig.restart().words).toEqual([])
@@ -70,7 +70,7 @@ describe('an alert', () => {
     expect(sees(rig).words).toEqual(['WatchdogSelfIsolated resolved'])
   })
 
-  test('waits no longer than its time after a reboot into a clock that was set back', () => {
+  test('an alert stays pending no longer than its delay after a reboot with the clock set back', () => {
     const rig = new Rig()
     isolated(rig)
     rig.now = { ...rig.now, wallMs: 0 }
@@ -84,7 +84,7 @@ describe('an alert', () => {
     expect(rig.change().only.endsMs).toBe(MINUTE)
   })
 
-  test('ends no earlier than it began, whatever the clock says', () => {
+  test('an alert never ends before it started, whatever the clock shows', () => {
     const rig = new Rig()
     const { startsMs } = verdict(rig, 'down').only
     rig.now = { ...rig.now, wallMs: 0 }
@@ -93,7 +93,7 @@ describe('an alert', () => {
     expect(rig.change().only.endsMs).toBe(startsMs)
   })
 
-  test('that fires twice within one tick of the clock has two begins', () => {
+  test('an alert that fires twice within one clock tick gets two distinct start times', () => {
     const rig = new Rig()
     const lockout = { at: rig.now, sentence: 'It did not help.' }
     const first = rig.record('pve2', { lockout }).only
@@ -103,7 +103,7 @@ describe('an alert', () => {
     expect(second.startsMs).toBe(first.startsMs + 1)
   })
 
-  test('bears the labels of its firing when it ends, though its host has another cluster by now', () => {
+  test('an alert resolves with the labels that it fired with, even if its host has changed cluster', () => {
     const rig = new Rig()
     const fired = verdict(rig, 'down').only
     expect(fired.fingerprint).toBe(fingerprintOf(fired.labels))
@@ -117,7 +117,7 @@ describe('an alert', () => {
     })
   })
 
-  test('of a host or device that is no longer configured ends with that', () => {
+  test('an alert resolves when its host or device is removed from the configuration', () => {
     const rig = new Rig()
     verdict(rig, 'down')
     rig.device({ identityOk: false })
@@ -126,7 +126,7 @@ describe('an alert', () => {
     expect(words).toEqual(['pve2 is no longer configured.', 'strip is no longer configured.'])
   })
 
-  test('that is disabled is not reported, and ends when it is disabled while it fires', () => {
+  test('a disabled alert is not reported, and a firing alert resolves when it is disabled', () => {
     const rig = new Rig()
     verdict(rig, 'down')
     const { only } = rig.reload({ disabledAlerts: ['ProxmoxHostDown', 'WatchdogDrillFailed'] })
@@ -137,7 +137,7 @@ describe('an alert', () => {
     expect(rig.reload({ disabledAlerts: [] }).words).toEqual(['ProxmoxHostDown firing'])
   })
 
-  test('of another version is left as it is', () => {
+  test('an alert record from another version is left unchanged', () => {
     const rig = new Rig()
     const strange = { key: 'Strange/x', name: 'Strange', subject: 'x', state: 'firing', since: rig.now } as const
     rig.change((draft) => draft.put('alerts', strange.key, strange))
@@ -147,7 +147,7 @@ describe('an alert', () => {
   })
 })
 
-describe('what comes and goes', () => {
+describe('flapping', () => {
   const away = (rig: Rig) => verdict(rig, 'down')
   const back = (rig: Rig): Announced => {
     verdict(rig, 'up')
@@ -155,7 +155,7 @@ describe('what comes and goes', () => {
     return rig.change()
   }
 
-  test('three times within an hour keeps firing from the fourth on, until it has been quiet for ten minutes', () => {
+  test('an alert that flaps three times in an hour then keeps firing until it has been quiet for ten minutes', () => {
     const rig = new Rig()
     for (let time = 0; time < 3; time += 1) {
       expect(away(rig).only.annotations.description).not.toContain('has flapped')
@@ -175,7 +175,7 @@ describe('what comes and goes', () => {
     expect(rig.change().words).toEqual(['ProxmoxHostDown resolved'])
   })
 
-  test('is forgotten after an hour', () => {
+  test('the flapping history of an alert is dropped after an hour', () => {
     const rig = new Rig()
     away(rig)
     back(rig)
@@ -185,7 +185,7 @@ describe('what comes and goes', () => {
     expect(rig.state.alerts).toEqual({})
   })
 
-  test('ends at once all the same when the host is taken into somebody’s hands', () => {
+  test('a flapping alert resolves at once when its host is taken out of service on purpose', () => {
     const rig = new Rig()
     for (let time = 0; time < 3; time += 1) {
       away(rig)
@@ -219,7 +219,7 @@ const steps = fc.array(
   { maxLength: 40 },
 )
 
-test('whatever happens: reported in turns, never taken back before it was over for long, and right in the end', () => {
+test('for any sequence of events, an alert alternates between firing and resolved, never resolves early, and ends up correct', () => {
   const { keepFiringMs } = OWN_ALERTS.ProxmoxHostDown
   fc.assert(
     fc.property(steps, (story) => {

@@ -9,15 +9,15 @@ import { nameOf } from './condition.ts'
 import { conditionOf, type Known } from './conditions.ts'
 import { firing, isDisabled, labelsOf, resolved } from './update.ts'
 
-/** An alert that came and went so often within an hour keeps firing until it has been quiet for long. */
+/** An alert that resolves this many times within an hour is flapping, and keeps firing until it has stabilized. */
 const FLAPS = 3
 const FLAPS_WITHIN_MS = 3_600_000
 const QUIET_AFTER_FLAPS_MS = 600_000
 
-/** What the alerts of one decision come to, in the order in which they are reported. */
+/** The alert updates that one decision produces, in the order in which they are reported. */
 export type Steps = { readonly fired: AlertUpdate[]; readonly ended: AlertUpdate[] }
 
-/** A condition that was found to hold: it waits for its time, which may be now. */
+/** Makes an alert pending because its condition is true. It fires once its `forMs` has passed, which may be at once. */
 export function open(sight: Sight, name: ConditionName, subject: string): void {
   const key = `${name}/${subject}`
   const known = sight.state.alerts[key]
@@ -30,7 +30,7 @@ function pending(sight: Sight, name: ConditionName, subject: string, known: Aler
   return { key: `${name}/${subject}`, name, subject, state: 'pending', since: sight.now, ...before }
 }
 
-/** Somebody says that it holds. */
+/** Records an explicit report that the alert's condition is true. */
 export function raise(sight: Sight, name: ConditionName, subject: string, sentence: string, labels?: Labels): void {
   const key = `${name}/${subject}`
   const known = sight.state.alerts[key]
@@ -43,14 +43,14 @@ export function raise(sight: Sight, name: ConditionName, subject: string, senten
   }
 }
 
-/** Somebody says that it holds no longer; `sentence` may be empty. */
+/** Records an explicit report that the alert's condition is no longer true. `sentence` may be empty. */
 export function lower(sight: Sight, name: ConditionName, subject: string, sentence: string): void {
   const known = sight.state.alerts[`${name}/${subject}`]
   if (known?.raised?.holds !== true) return
   sight.draft.put('alerts', known.key, { ...known, raised: { holds: false, sentence } })
 }
 
-/** Lets an alert take its next step: to its firing, to its end, or out of memory. */
+/** Advances an alert through its life cycle: it may fire, resolve, or have its record deleted. */
 export function step(sight: Sight, record: AlertRecord, steps: Steps): void {
   if (record.state === 'quiet') return forget(sight, record)
   const known = conditionOf(record.name)
@@ -68,7 +68,7 @@ export function step(sight: Sight, record: AlertRecord, steps: Steps): void {
   else waitOrResolve(sight, known, record, steps)
 }
 
-/** It fires, and nothing that could end it has changed in this decision. */
+/** Reports whether the alert is firing and nothing that could resolve it has changed in this decision. */
 function isSteady({ before, draft, isFreshStart }: Sight, { condition }: Known, record: AlertRecord): boolean {
   if (record.state !== 'firing' || record.overSince !== undefined || isFreshStart) return false
   const { state } = draft
@@ -76,14 +76,17 @@ function isSteady({ before, draft, isFreshStart }: Sight, { condition }: Known, 
   return isSame && !condition.isTouched(before, state, record.subject)
 }
 
-/** Only time in trouble counts towards its firing, and what comes and goes adds up: it neither alarms at once nor never. */
+/**
+ * Shifts the start of a pending alert to exclude a gap in its condition. Intermittent failures thus add up, so that
+ * they neither fire immediately nor go unreported.
+ */
 function resumed(sight: Sight, record: AlertRecord): AlertRecord {
   const { overSince, ...rest } = record
   if (overSince === undefined) return record
   return { ...rest, since: later(sight.now, sight.sinceMs(overSince) - sight.sinceMs(record.since)) }
 }
 
-/** What others observe may flicker, as while a node boots: a short gap is no end. */
+/** Drops a pending alert. Observed conditions can flicker, such as during a boot, so they are allowed a short gap. */
 function waitOrDrop(sight: Sight, { alert }: Known, record: AlertRecord, judged: 'over' | 'ended'): void {
   const leftMs = alert.keepFiringMs - (record.overSince === undefined ? 0 : sight.sinceMs(record.overSince))
   if (alert.kind !== 'observed' || judged === 'ended' || leftMs <= 0) return drop(sight, record)
@@ -120,7 +123,7 @@ function flaps(sight: Sight, { resolvedAt = [] }: AlertRecord): boolean {
   return resolvedAt.filter((at) => sight.sinceMs(at) < FLAPS_WITHIN_MS).length >= FLAPS
 }
 
-/** By its begin one firing is distinguished from the next: never the same as that of the last one. */
+/** Returns the start time for a firing alert. It identifies the occurrence, so it must differ from the previous one. */
 function beginOf({ now }: Sight, { fired }: AlertRecord): number {
   const nowMs = Math.round(now.wallMs)
   return fired?.startsMs === nowMs ? nowMs + 1 : nowMs
@@ -145,7 +148,7 @@ function resolve(sight: Sight, known: Known, record: AlertRecord, sentence: stri
   else rest(sight, record, [...(record.resolvedAt ?? []), sight.now].slice(-FLAPS))
 }
 
-/** What never fired leaves nothing behind but how often it did before. */
+/** Deletes an alert that never fired, but keeps any history that is needed to detect flapping. */
 function drop(sight: Sight, record: AlertRecord): void {
   if (record.resolvedAt === undefined) sight.draft.put('alerts', record.key, undefined)
   else rest(sight, record, record.resolvedAt)

@@ -6,7 +6,7 @@ const host = { host: 'pve2', cluster: 'home' }
 const about = { host: 'pve2', intent: 'plan-1' }
 
 describe('each switching is reported once, with its reason', () => {
-  test('an OFF on request, in the decision that writes it down', () => {
+  test('a requested OFF is reported in the decision that commits it', () => {
     const rig = new Rig()
     rig.change((draft) => draft.put('claims', 'claim-1', requestOf(rig.now, {})))
     const off = { kind: 'off', purpose: 'operator', reason: 'new disks' } as const
@@ -27,14 +27,14 @@ describe('each switching is reported once, with its reason', () => {
     expect(rig.plan({ ...off, barrier: 'holding' }, [{ offCommittedAt: rig.now, step: 'off' }]).alerts).toEqual([])
   })
 
-  test('a cycle that an order to stay off takes over: the one ends, the other is reported', () => {
+  test("an OFF request that takes over a power cycle resolves the cycle's alert and sends a notice", () => {
     const rig = new Rig()
     rig.plan({}, [{ offCommittedAt: rig.now }])
     const taken = rig.plan({ kind: 'off', purpose: 'operator', reason: 'new disks' }, [{ offCommittedAt: rig.now }])
     expect(taken.words).toEqual(['ProxmoxSwitchedOff notice', 'ProxmoxPowerCycle resolved'])
   })
 
-  test('a cycle that is ended early: its alert says why', () => {
+  test('the alert of a power cycle that is ended early states the reason', () => {
     const rig = new Rig()
     const aborted = { code: 'paused', sentence: 'Paused by root.' }
     rig.plan({ aborted, barrier: 'all-on' }, [{ offCommittedAt: rig.now, step: 'turning-on' }])
@@ -48,7 +48,7 @@ describe('each switching is reported once, with its reason', () => {
     )
   })
 
-  test('an ON, but not the end of a cycle, which its own alert reports', () => {
+  test('an ON gets a notice, but the end of a power cycle is reported only by its alert', () => {
     const rig = new Rig()
     rig.plan({ kind: 'on', reason: 'the disks are in' })
     const { only } = rig.report('switched-on', 'Outlet strip/1 of pve2 is verified on.', about)
@@ -59,7 +59,7 @@ describe('each switching is reported once, with its reason', () => {
     expect(rig.report('cycle-done', 'Outlet strip/1 of pve2 is verified on.', about).words).toEqual([])
   })
 
-  test('what a breadcrumb had turned on is no cycle: its begin and its end are notices', () => {
+  test('an outlet restored from a breadcrumb gets notices instead of a power cycle alert', () => {
     const rig = new Rig()
     const marked = operationOf(rig.now, { barrier: 'all-on', claim: { id: 'breadcrumb:plan-1', revision: 0 } }, [
       { offCommittedAt: rig.now, step: 'turning-on' },
@@ -81,14 +81,14 @@ describe('each switching is reported once, with its reason', () => {
   test.each([
     ['cycle-cut-short', 'ProxmoxPowerCycleCutShort'],
     ['cycle-fallback', 'ProxmoxPowerCycleFallback'],
-  ] as const)('%s', (code, name) => {
+  ] as const)('the event %s is sent as a notice', (code, name) => {
     const rig = new Rig()
     const { only } = rig.report(code, 'Because.', about)
     expect(only).toMatchObject({ status: 'notice', labels: { alertname: name, ...host } })
     expect(only.annotations.description).toBe('Because.')
   })
 
-  test('a bare outlet bears its device and its number', () => {
+  test('a notice about an outlet without a host is labelled with its device and outlet', () => {
     const rig = new Rig()
     const { only } = rig.plan({ kind: 'off', target: 'outlet:strip/3' }, [
       { ref: { device: 'strip', outlet: '3' }, offCommittedAt: rig.now },
@@ -99,11 +99,11 @@ describe('each switching is reported once, with its reason', () => {
   })
 })
 
-describe('a person’s switching', () => {
+describe('manual switching', () => {
   const off = (rig: Rig, key: string) =>
     rig.change((draft) => draft.put('outlets', key, { key, personOffSince: rig.now, lastState: 'off' }))
 
-  test('is reported with the host that it is about', () => {
+  test('a manually switched outlet is reported with its host', () => {
     const rig = new Rig()
     const { only } = off(rig, 'strip/1')
     expect(only.labels).toMatchObject({ alertname: 'OutletSwitchedByPerson', device: 'strip', outlet: '1', ...host })
@@ -114,13 +114,13 @@ describe('a person’s switching', () => {
     expect(on.only.fingerprint).toBe(only.fingerprint)
   })
 
-  test('of an outlet that nobody has configured is nobody’s news', () => {
+  test('a manually switched outlet that is not configured is not reported', () => {
     const rig = new Rig()
     expect(off(rig, 'strip/17').alerts).toEqual([])
     expect(off(rig, 'strip/3').words).toEqual(['OutletSwitchedByPerson notice'])
   })
 
-  test('of two outlets at once is reported twice', () => {
+  test('two outlets that are switched manually at once get two notices', () => {
     const rig = new Rig()
     const both = rig.change((draft) => {
       for (const key of ['strip/1', 'strip/2']) draft.put('outlets', key, { key, personOffSince: rig.now })
@@ -130,7 +130,7 @@ describe('a person’s switching', () => {
 })
 
 describe('lateness', () => {
-  test('is reported at most every ten minutes, over restarts as well; an end of the process always', () => {
+  test('lateness is reported at most every ten minutes, even across restarts, but an exit always is', () => {
     const rig = new Rig()
     const late = () => rig.report('watchdog-late', 'A round started 20000 ms late.').words
     expect(late()).toEqual(['WatchdogLate notice'])
@@ -143,7 +143,7 @@ describe('lateness', () => {
     expect(late()).toEqual(['WatchdogLate notice'])
   })
 
-  test('two notices of one moment are two', () => {
+  test('two notices at the same instant stay distinct', () => {
     const rig = new Rig()
     rig.pass(0.4 * SECOND)
     const both = rig.change((draft) => {
@@ -155,7 +155,7 @@ describe('lateness', () => {
     expect(second?.startsMs).toBe((first?.startsMs ?? 0) + 1)
   })
 
-  test('disabled, it is not reported', () => {
+  test('lateness is not reported if its alert is disabled', () => {
     const rig = new Rig()
     rig.reload({ disabledAlerts: ['WatchdogLate'] })
     expect(rig.report('watchdog-late', 'Late.').words).toEqual([])

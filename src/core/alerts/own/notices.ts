@@ -12,7 +12,7 @@ import { partsOf } from './device-conditions.ts'
 import { hasCut } from './operation-conditions.ts'
 import { isDisabled, labelsOf, notice } from './update.ts'
 
-/** Events that are notices of their own. */
+/** The notice that is sent for each event code. */
 const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'switched-on': 'ProxmoxSwitchedOn',
   'cycle-done': 'ProxmoxSwitchedOn',
@@ -55,7 +55,7 @@ const NOTICE_OF: Partial<Record<EventCode, NoticeName>> = {
   'watchdog-suspended': 'WatchdogLate',
 }
 
-/** What happened to power in this decision and is reported once: each switching, with its reason. */
+/** Returns the notices for the one-time events in this decision, including each power switch and its reason. */
 export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   const { before } = sight
   const { intents: operations, outlets } = sight.state
@@ -75,7 +75,10 @@ export function noticesOf(sight: Sight): AlertUpdate[] | undefined {
   return notices
 }
 
-/** A cycle's own alert says how it ended; what a breadcrumb had turned on was never begun by an alert. */
+/**
+ * Reports whether an event needs a notice. The end of a power cycle is reported by the cycle's own alert, unless the
+ * operation was restored from a breadcrumb and so never had one.
+ */
 function isNews(sight: Sight, { code, intent: id }: Event): boolean {
   if (code === 'watchdog-late' || code === 'watchdog-suspended') return takesTurn(sight, code)
   if (code !== 'switched-on' && code !== 'cycle-done') return true
@@ -83,7 +86,7 @@ function isNews(sight: Sight, { code, intent: id }: Event): boolean {
   return operation?.kind !== 'cycle' || operation.claim.id.startsWith('breadcrumb:')
 }
 
-/** What comes again and again is reported once in a while; when it was reported last is kept as a quiet alert. */
+/** Rate-limits a recurring notice. The time of the last report is stored as a quiet alert record. */
 function takesTurn(sight: Sight, code: EventCode): boolean {
   const key = `WatchdogLate/${code}`
   const last = sight.state.alerts[key]?.resolvedAt?.at(-1)
@@ -94,7 +97,7 @@ function takesTurn(sight: Sight, code: EventCode): boolean {
   return true
 }
 
-/** An update that has left something undone needs a person, unlike one that has finished. */
+/** Raises the severity for an update that left work undone, because it needs an operator's attention. */
 function severityOf({ code, severity }: Event): Labels {
   return code === 'update-ended' && severity === 'warning' ? { severity } : {}
 }
@@ -104,7 +107,7 @@ function subjectOf({ code, host, device, outlet, guest }: Event): string {
   return guest ?? host ?? ''
 }
 
-/** With its reason, where the word itself has none. */
+/** Returns the event's message, and appends the reason of the power operation if the message lacks it. */
 function sentenceOf({ before }: Sight, { code, intent: id, sentence }: Event): string {
   const operation = code === 'switched-on' && id !== undefined ? before.intents[id] : undefined
   return operation === undefined ? sentence : `${sentence} Reason: ${operation.reason}.`
@@ -119,7 +122,7 @@ function whyOff({ state }: Sight, operation: PowerOperation): string {
   return `${outletsAre(operation)} being turned off at the request of ${by}: ${operation.reason}.`
 }
 
-/** An outlet that nothing is known of but that it is off is nobody's news. */
+/** Adds notices for outlets that were turned off manually. Outlets that are not configured are ignored. */
 function addPersons(sight: Sight, notices: AlertUpdate[]): void {
   const { before } = sight
   for (const { collection, key } of sight.draft.changes) {
@@ -127,7 +130,7 @@ function addPersons(sight: Sight, notices: AlertUpdate[]): void {
     if (sight.state.outlets[key]?.personOffSince === undefined) continue
     const host = hostsOn(sight.state, partsOf(key))[0]?.name
     if (host === undefined && outletOf(sight.state, partsOf(key)) === undefined) continue
-    // OutletTripped reports this one.
+    // The OutletTripped alert reports this case.
     if (sight.state.outlets[key]?.tripped !== undefined) continue
     const of = host === undefined ? '' : ` of ${host}`
     const why = `Outlet ${key}${of} was turned off by someone else: the watchdog leaves it off.`
@@ -148,7 +151,7 @@ function add(
   const labels = withHost(sight, name, subject, { ...labelsOf(sight, name, subject), ...severity })
   let atMs = Math.round(sight.now.wallMs)
   const made = notice(labels, SUMMARIES[name](subject, sentence, code), sentence, atMs)
-  // By its time one is distinguished from the next.
+  // Notices with the same fingerprint need distinct start times.
   while (notices.some(({ fingerprint, startsMs }) => fingerprint === made.fingerprint && startsMs === atMs)) atMs += 1
   notices.push({ ...made, startsMs: atMs })
 }
@@ -161,7 +164,7 @@ function withHost(sight: Sight, name: NoticeName, subject: string, labels: Label
 
 const MAX_SUMMARY = 120
 
-/** The first part of what was reported, as one line. */
+/** Returns the first clause of a message, shortened for use as a summary. */
 function firstOf(sentence: string): string {
   const first = sentence.split(/[:.](?: |$)/)[0] ?? sentence
   return first.length <= MAX_SUMMARY ? first : `${first.slice(0, MAX_SUMMARY - 1)}…`

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { ago, ahead, HOUR, MINUTE } from '../../../../test/faces/clock.ts'
 import { Rig } from '../../../../test/own-alerts/rig.ts'
 
-describe('an outlet that is owed an ON', () => {
+describe('an outlet that must be turned on', () => {
   const turningOn = (rig: Rig) => ({ barrier: 'all-on' as const, turningOnSince: rig.now, mustBeOnBy: ago(MINUTE) })
 
-  test('is given a minute past its time before everybody is called', () => {
+  test('an overdue ON gets one more minute before the emergency alert fires', () => {
     const rig = new Rig()
     const begun = rig.plan(turningOn(rig), [{ step: 'turning-on', offCommittedAt: ago(HOUR) }])
     expect(begun.words).toEqual(['ProxmoxPowerCycle firing'])
@@ -14,14 +14,14 @@ describe('an outlet that is owed an ON', () => {
     expect(rig.change().words).toEqual(['ProxmoxOutletNotOn firing'])
   })
 
-  test('calls everybody when its operation is stuck, whatever was promised', () => {
+  test('a stuck operation raises the emergency alert regardless of its deadline', () => {
     const rig = new Rig()
     const stuck = rig.plan({ barrier: 'stuck', kind: 'on', mustBeOnBy: undefined }, [{ step: 'turning-on' }])
     expect(stuck.words).toEqual(['ProxmoxOutletNotOn firing'])
     expect(stuck.only.severity).toBe('emergency')
   })
 
-  test('calls nobody before its time, nor for an outlet that was never cut', () => {
+  test('no emergency alert fires before the deadline, or for an outlet that was never turned off', () => {
     const rig = new Rig()
     rig.plan({ barrier: 'all-on', turningOnSince: ago(HOUR), mustBeOnBy: ahead(MINUTE) }, [
       { offCommittedAt: ago(HOUR) },
@@ -31,7 +31,7 @@ describe('an outlet that is owed an ON', () => {
     expect(rig.state.alerts['ProxmoxOutletNotOn/pve2']).toBeUndefined()
   })
 
-  test('without a power operation is known by its outlet, and ends when that is seen on', () => {
+  test('the alert for an outlet without an operation names the outlet, and resolves when it is seen on', () => {
     const rig = new Rig()
     const about = { host: 'pve9', device: 'strip', outlet: '3' }
     const { only } = rig.report('breadcrumb-orphaned', 'Outlet strip/3 of pve9 was turned off by the watchdog.', about)

@@ -7,11 +7,14 @@ import { reached } from '../../time.ts'
 import type { Sight } from './condition.ts'
 import { type Condition, isRaised, nameOf, wordOf } from './condition.ts'
 
-/** Before the subject of an outlet that is owed an ON but has no operation: its device is not configured any more. */
+/**
+ * The subject prefix for an outlet that must be turned on but has no operation, because its device was removed from the
+ * configuration.
+ */
 export const ORPHAN = 'orphan:'
-/** How long an overdue ON is tried before everybody is called: most are done within seconds. */
+/** How long an overdue ON is retried before the emergency alert fires. Most succeed within seconds. */
 const OVERDUE_SLACK_MS = 60_000
-/** The events that say how a power operation ended. */
+/** The events that describe how a power operation ended. */
 const ENDINGS: readonly EventCode[] = [
   'cycle-done',
   'cycle-failed',
@@ -30,7 +33,7 @@ export const operationConditions: Record<OfOperations, Condition> = {
       const operation = sight.operationFor(target)
       return operation !== undefined && isCycle(operation) && hasCut(operation) ? 'holds' : 'over'
     },
-    // It has to read well when it is over, too.
+    // The summary is also shown after the alert resolves, so it must not depend on the tense.
     summary: (_sight, target) => `Power cycle of ${nameOf(target)}`,
     why(sight, target) {
       const operation = sight.operationFor(target)
@@ -80,18 +83,18 @@ export const operationConditions: Record<OfOperations, Condition> = {
   },
 }
 
-/** A power operation that was made from a breadcrumb only turns on. */
+/** Reports whether an operation is a real power cycle. One that was restored from a breadcrumb only turns power on. */
 export function isCycle({ kind, claim: request }: PowerOperation): boolean {
   return kind === 'cycle' && !request.id.startsWith('breadcrumb:')
 }
 
-/** From the decision on in which an OFF of it is written down. */
+/** Reports whether the operation has committed an OFF for any outlet. */
 export function hasCut({ legs }: PowerOperation): boolean {
   for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined) return true
   return false
 }
 
-/** Its ON fails, or an outlet of it is off for longer than was promised when it was cut. */
+/** Reports whether turning the power on is failing, or an outlet has stayed off past its deadline. */
 export function isNotOn(sight: Sight, operation: PowerOperation): boolean {
   if (operation.barrier !== 'all-on' && operation.barrier !== 'stuck') return false
   if (operation.onFailedTold === true || operation.barrier === 'stuck') return true
@@ -113,7 +116,7 @@ function orderOf({ state }: Sight, operation: PowerOperation): string {
   return `, at the request of ${state.claims[operation.claim.id]?.by ?? operation.purpose}`
 }
 
-/** What this decision reported about how a power operation for the target ended. */
+/** Returns the message with which this decision reported the end of the target's power operation. */
 function lastWord({ draft }: Sight, target: string): string | undefined {
   return draft.events.findLast(({ host, code }) => host === target && ENDINGS.includes(code))?.sentence
 }

@@ -28,7 +28,7 @@ export const siteConditions: Record<OfSite, Condition> = {
       const round = roundOf(state)
       if (round.storms[cluster] !== undefined) return 'holds'
       if (!policyIndex(state.policy).clusters.has(cluster)) return 'ended'
-      // Before the grace is over nobody is known to live, and no storm is looked for.
+      // Storms are not detected during the startup grace period, so the absence of one proves nothing.
       return elapsedMs(round.graceFrom, now) < state.policy.startupGraceMs ? 'unsure' : 'over'
     },
     summary: (_sight, cluster) => `Too many hosts of ${cluster} are not responding`,
@@ -84,7 +84,7 @@ export const siteConditions: Record<OfSite, Condition> = {
   WatchdogHttpUnavailable: raised('The watchdog’s HTTP server is unavailable', 'The HTTP server is running.'),
 }
 
-/** src/core/cluster/conditions/ judges these from the nodes' views, and supplies their descriptions. */
+/** The rules in src/core/cluster/conditions/ evaluate these alerts and supply their descriptions. */
 const clusterConditions = Object.fromEntries(
   (Object.keys(CLUSTER_ALERTS) as ClusterAlert[]).map((name) => [
     name,
@@ -112,7 +112,7 @@ export const observedConditions: Record<ObservedName, Condition> = {
   WatchdogNodeLeftDisarmed: raised((node) => `The watchdog of ${node} is still disarmed`, 'It is armed again.'),
 }
 
-/** What somebody raises by a word, and ends by another; `end` where that one says nothing. */
+/** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */
 function raised(summary: string | ((subject: string) => string), end: string): Condition {
   return {
     isTouched: byWord,

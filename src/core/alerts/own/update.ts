@@ -8,10 +8,10 @@ import type { Sight } from './condition.ts'
 import { partsOf } from './device-conditions.ts'
 import { ORPHAN } from './operation-conditions.ts'
 
-/** The label by which an alert of the watchdog is known as such, wherever it comes back from. */
+/** The value of the `source` label, which identifies built-in alerts when they come back from another system. */
 export const OWN_SOURCE = 'proxmox-watchdog'
 
-/** What an alert bears. Its fingerprint is over these, so nothing is in it that changes while it fires. */
+/** Returns the labels of an alert. They determine its fingerprint, so they must not change while it fires. */
 export function labelsOf(sight: Sight, name: OwnAlertName, subject: string): Labels {
   const { severity } = OWN_ALERTS[name]
   return { alertname: name, severity, ...aboutOf(sight, name, subject), source: OWN_SOURCE }
@@ -70,7 +70,10 @@ export function firing({ labels, fingerprint, summary, startsMs }: Fired, descri
   }
 }
 
-/** With the labels and the begin that it fired with. A clock that was set back makes no end before its begin. */
+/**
+ * Builds the resolution of an alert, with the labels and start time that it fired with. The end is never before the
+ * start, even if the clock was set back.
+ */
 export function resolved(fired: Fired, description: string, endsMs: number): AlertUpdate {
   return { ...firing(fired, description), status: 'resolved', endsMs: Math.max(fired.startsMs, Math.round(endsMs)) }
 }
@@ -84,7 +87,7 @@ function annotationsOf(name: string, summary: string, description: string): Labe
   return { summary, description, runbook_url: runbookOf(name) }
 }
 
-/** As it was when it fired: another version may think otherwise of it. */
+/** Returns the severity that the alert fired with, which may differ from the one in this version's catalog. */
 function severityOf(labels: Labels): AlertUpdate['severity'] {
   return labels.severity as AlertUpdate['severity']
 }

@@ -9,10 +9,10 @@ import { takeReadings } from '../../ups/battery/units.ts'
 import { stepPower } from '../../ups/step.ts'
 import { upsConditions } from './ups-conditions.ts'
 
-/** Unresponsive for longer than any of these waits. */
+/** The UPS counts as dead only after a longer time than any of these tests waits. */
 const PLAN = { ...UPS, units: [{ name: 'rack', deadMs: HOUR }] }
 
-/** A UPS is in the policy from here on. */
+/** Adds a UPS to the policy. */
 function withUps(rig: Rig): Rig {
   rig.state = { ...rig.state, policy: { ...rig.state.policy, ups: PLAN } }
   return rig
@@ -23,7 +23,7 @@ function read(rig: Rig, part: Partial<UpsReading>): Announced {
   return withUps(rig).change((draft) => takeReadings(draft, [reading as UpsReading]))
 }
 
-/** Says how the cluster stands; what the plan makes of it is judged then. */
+/** Reports the state of the cluster, which triggers an evaluation of the plan. */
 function show(rig: Rig, part: Partial<PowerSite> = {}): Announced {
   const site: PowerSite = {
     cluster: 'home',
@@ -196,17 +196,17 @@ const EXAMPLES: readonly Example[] = [
 ]
 
 describe('each alert about power', () => {
-  test('has its example', () => {
+  test('every power alert has an example', () => {
     expect(EXAMPLES.map(({ name }) => name).sort()).toEqual(Object.keys(upsConditions).sort())
   })
 
-  test.each(EXAMPLES)('$name fires in its time, with its words, and ends', (example) => {
+  test.each(EXAMPLES)('$name fires after its delay with the expected text, and resolves', (example) => {
     playExample(example)
   })
 })
 
 describe('alerts about power', () => {
-  test('a blip alarms nobody', () => {
+  test('a brief switch to battery raises no alert', () => {
     const rig = new Rig()
     read(rig, onBattery)
     rig.pass(20 * SECOND)
@@ -215,7 +215,7 @@ describe('alerts about power', () => {
     expect(read(rig, {}).words).toEqual([])
   })
 
-  test('what is not known ends nothing: unresponsive on battery is still on battery', () => {
+  test('a UPS that stops responding while on battery still counts as on battery', () => {
     const rig = new Rig()
     read(rig, onBattery)
     rig.pass(MINUTE)
@@ -225,7 +225,7 @@ describe('alerts about power', () => {
     expect(read(rig, { hearing: 'unreachable', status: [] }).words).toEqual([])
   })
 
-  test('on battery OFF and BYPASS are no trouble of their own, and one that is off is not called unresponsive', () => {
+  test('OFF and BYPASS raise no extra alert on battery, and a UPS that is off is not reported as unresponsive', () => {
     const rig = new Rig()
     read(rig, { status: ['OB', 'OFF', 'BYPASS'] })
     rig.pass(MINUTE)
@@ -238,7 +238,7 @@ describe('alerts about power', () => {
     expect(read(other, { status: ['OFF'] }).words).toEqual(['UpsOff firing'])
   })
 
-  test('those of a UPS that is no longer configured end', () => {
+  test('the alerts of a UPS resolve when it is removed from the configuration', () => {
     const rig = new Rig()
     read(rig, { status: ['OL', 'OVER'] })
     rig.pass(MINUTE)
@@ -246,7 +246,7 @@ describe('alerts about power', () => {
     expect(rig.reload({ ups: { ...PLAN, units: [] } }).words).toEqual(['UpsOverload resolved'])
   })
 
-  test('nothing of them is made where no UPS is configured', () => {
+  test('no power alerts are created if no UPS is configured', () => {
     const rig = new Rig()
     expect(rig.change((draft) => stepPower(draft, { kind: 'wake' })).all).toEqual([])
     expect(rig.state.alerts).toEqual({})

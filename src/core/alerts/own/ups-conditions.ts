@@ -18,7 +18,7 @@ type OfPower = Extract<
 const byUnits: Condition['isTouched'] = (before, after) =>
   before.upsUnits !== after.upsUnits || before.upsNow !== after.upsNow
 const byOutages: Condition['isTouched'] = (before, after) => before.powerOutages !== after.powerOutages
-/** What is reckoned through is not reckoned through with every look at a UPS. */
+/** Evaluating the plan is expensive, so it is repeated only when a cluster changes and not on every UPS poll. */
 const bySites: Condition['isTouched'] = (before, after) => before.powerSites !== after.powerSites
 
 export const upsConditions: Record<OfPower, Condition> = {
@@ -45,7 +45,7 @@ export const upsConditions: Record<OfPower, Condition> = {
   },
   UpsNotHeard: {
     isTouched: byUnits,
-    // One that says `OFF` has an alert of its own.
+    // A UPS that reports `OFF` has its own alert.
     judge: ofUnit(({ state, now }, unit, known) => (isHeard(state, unit, now) || saysOff(known) ? 'over' : 'holds')),
     summary: (_sight, ups) => `UPS ${ups} is not responding`,
     why({ state, now }, ups) {
@@ -77,7 +77,7 @@ export const upsConditions: Record<OfPower, Condition> = {
     isTouched: bySites,
     judge: ofUnit((sight, unit) => {
       const { state, now } = sight
-      // On battery the plan itself acts by it.
+      // While the UPS is on battery, the plan already acts on the remaining runtime.
       if (supplyOf(state, unit, now) !== 'mains' || !isHeard(state, unit, now)) return 'unsure'
       return shortOf(state, unit.name) === undefined ? 'over' : 'holds'
     }),
@@ -120,7 +120,7 @@ export const upsConditions: Record<OfPower, Condition> = {
   },
 }
 
-/** What could not be done, but for batteries, which have an alert of their own. */
+/** Returns the serious problems with the plan, except insufficient runtime, which has its own alert. */
 function graveRisks(state: State): readonly string[] {
   const { ups } = state.policy
   if (ups === undefined) return []
@@ -139,12 +139,12 @@ function ofUnit(judge: (sight: Sight, unit: UnitPolicy, now: UnitNow) => Judgeme
     const unit = ups === undefined ? undefined : unitOf(ups, name)
     if (unit === undefined) return 'ended'
     const now = sight.state.upsNow[name]
-    // Before this process has looked nothing is judged again.
+    // Leave the alert unchanged until this process has polled the UPS.
     return now === undefined ? 'unsure' : judge(sight, unit, now)
   }
 }
 
-/** What a UPS says of itself, as long as it says it. */
+/** Builds a condition that is true for as long as a UPS reports the given problem. */
 function trouble(which: UnitTrouble, summary: string, end: string): Condition {
   const { holds, say } = UNIT_TROUBLES[which]
   return {

@@ -25,24 +25,24 @@ describe('a matcher', () => {
     ['host!~pve.*', { host: 'pve1' }, false],
     ['host=~"(?i)PVE1"', { host: 'pve1' }, true],
     ['text=~a.b', { text: 'a\nb' }, true],
-    // A label that is missing is empty.
+    // A missing label counts as empty.
     ['host=', {}, true],
     ['host=""', { host: '' }, true],
     ['host!=', { host: 'pve1' }, true],
     ['host!=', {}, false],
     ['host=~.*', {}, true],
     ['host!~.+', {}, true],
-    // What an object has by itself is no label.
+    // Inherited object properties are not labels.
     ['constructor=', {}, true],
     ['toString=~.+', {}, false],
-    // Quotes and what is escaped in them.
+    // These cases cover quotes and escapes.
     [String.raw`path="C:\\tmp"`, { path: String.raw`C:\tmp` }, true],
     [String.raw`say="\"so\""`, { say: '"so"' }, true],
     [String.raw`say="a\nb"`, { say: 'a\nb' }, true],
     [String.raw`say=~"a\.b"`, { say: 'a.b' }, true],
     [String.raw`say=~"a\.b"`, { say: 'axb' }, false],
     ['equation=a=b', { equation: 'a=b' }, true],
-  ])('%s on %j: %s', (text, labels, expected) => {
+  ])('the matcher %s applied to %j returns %s', (text, labels, expected) => {
     expect(matches(read(text), labels)).toBe(expected)
   })
 
@@ -55,11 +55,11 @@ describe('a matcher', () => {
     ['host="pve1" x', `'host="pve1" x' has a quote that is not closed, or text after one.`],
     ['host=pv"e', `'host=pv"e' has a quote that is not closed, or text after one.`],
     ['host=~(', "'host=~(' has a regular expression that cannot be read: (."],
-  ])('that is none: %s', (text, sentence) => {
+  ])('the invalid matcher %s is rejected with a reason', (text, sentence) => {
     expect(parseMatcher(text)).toEqual({ ok: false, sentence })
   })
 
-  test('in quotes says what the value is, whatever it holds', () => {
+  test('a quoted matcher value can contain any text', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', '"', '\\', '\n', 'ü', '🚨', ' ', '=', 'n') }), (value) => {
         const quoted = value.replace(/[\\"]/g, String.raw`\$&`).replaceAll('\n', String.raw`\n`)
@@ -70,7 +70,7 @@ describe('a matcher', () => {
     )
   })
 
-  test('never throws, and its opposite says the opposite', () => {
+  test('matching never throws, and a negated matcher returns the opposite result', () => {
     const text = fc.stringMatching(/^[a-c]{1,3}[=!~]{1,2}.{0,12}$/)
     fc.assert(
       fc.property(text, fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.string()), (words, labels) => {
@@ -84,14 +84,14 @@ describe('a matcher', () => {
   })
 })
 
-test('all of several must match, and none matches everything', () => {
+test('all matchers of a list must match, and an empty list matches everything', () => {
   const both = [read('host=pve1'), read('severity=critical')]
   expect(matchesAll(both, { host: 'pve1', severity: 'critical' })).toBe(true)
   expect(matchesAll(both, { host: 'pve1', severity: 'warning' })).toBe(false)
   expect(matchesAll([], { host: 'pve1' })).toBe(true)
 })
 
-test('an alert is matched by its severity also where its source gave none', () => {
+test('an alert is matched by its severity even if its source set no severity label', () => {
   expect(matchedLabels({ labels: { host: 'pve1' }, severity: 'critical' })).toEqual({
     host: 'pve1',
     severity: 'critical',

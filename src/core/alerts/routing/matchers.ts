@@ -1,25 +1,25 @@
 import type { AlertSeverity, Labels } from '../../alert-catalog/types.ts'
 import type { Result } from '../../result.ts'
 
-/** One condition on a label. A label that is missing counts as empty, as Alertmanager has it. */
+/** A condition on one label. As in Alertmanager, a missing label counts as empty. */
 export type Matcher = {
   readonly label: string
   readonly op: '=' | '!=' | '=~' | '!~'
   readonly value: string
-  /** Of `=~` and `!~`, anchored at both ends. */
+  /** The compiled pattern for `=~` and `!~`, anchored at both ends. */
   readonly pattern?: RegExp
 }
 
 export type ParsedMatcher = Result<{ matcher: Matcher }>
 
 const FORM = /^\s*([^\s=!~"'{},]+)\s*(=~|!~|!=|=)\s*([\s\S]*?)\s*$/
-/** Longer values are compared by their begin: a label from outside must not keep a pattern busy. */
+/** Longer values are truncated before matching, so that an untrusted label cannot make a pattern run for long. */
 const MAX_MATCHED = 4_096
 
 /**
- * One matcher in Alertmanager's form: `name=value`, `name!=value`, `name=~regex`, `name!~regex`; the value plain or in
- * double quotes, in which `\"`, `\\` and `\n` stand for a quote, a backslash and a new line. The sentence of a refusal
- * holds the text as it was given.
+ * Parses a matcher in Alertmanager syntax: `name=value`, `name!=value`, `name=~regex` or `name!~regex`. The value may
+ * be in double quotes, with the escapes `\"` and `\\` and the newline escape. An error message quotes the original
+ * text.
  */
 export function parseMatcher(text: string): ParsedMatcher {
   const form = FORM.exec(text)
@@ -50,12 +50,12 @@ export function matches({ label, op, value, pattern }: Matcher, labels: Labels):
   }
 }
 
-/** All must match; none at all matches everything. */
+/** Reports whether all matchers match. An empty list matches everything. */
 export function matchesAll(matchers: readonly Matcher[], labels: Labels): boolean {
   return matchers.every((matcher) => matches(matcher, labels))
 }
 
-/** The labels that an alert is matched by: with its severity, also where its source gave none. */
+/** Returns the labels to match an alert by, adding `severity` if the source did not provide it. */
 export function matchedLabels({ labels, severity }: { labels: Labels; severity: AlertSeverity }): Labels {
   return Object.hasOwn(labels, 'severity') ? labels : { ...labels, severity }
 }
@@ -70,7 +70,7 @@ function unquoted(raw: string): string | undefined {
   })
 }
 
-/** Anchored; the dot takes new lines, and a leading `(?i)` ignores case, as in Alertmanager's RE2. */
+/** Compiles an anchored pattern. As in Alertmanager's RE2, a dot matches newlines and a leading `(?i)` ignores case. */
 function patternOf(value: string): RegExp | undefined {
   const ignoresCase = value.startsWith('(?i)')
   try {

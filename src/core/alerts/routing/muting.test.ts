@@ -18,23 +18,23 @@ const hostDown = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'e
 const read = (...silences: Silence[]) => silences.flatMap((each) => readSilence(each) ?? [])
 
 describe('a silence', () => {
-  test('is in force from its begin until its end', () => {
+  test('a silence is active from its start until its end', () => {
     expect([99, 100, 199, 200].map((nowMs) => isInForce(silence(), nowMs))).toEqual([false, true, true, false])
   })
 
-  test('mutes what all of its matchers match, an emergency too', () => {
+  test('a silence mutes every alert that all its matchers match, including emergencies', () => {
     expect(silenceOf(read(silence()), hostDown, 150)?.id).toBe(1)
     expect(silenceOf(read(silence({ matchers: ['host=pve1', 'severity=emergency'] })), hostDown, 150)?.id).toBe(1)
     expect(silenceOf(read(silence({ matchers: ['host=pve1', 'severity=warning'] })), hostDown, 150)).toBeUndefined()
     expect(silenceOf(read(silence()), hostDown, 200)).toBeUndefined()
   })
 
-  test('of several it is the one that lasts longest', () => {
+  test('the silence that lasts longest is chosen if several match', () => {
     const several = read(silence(), silence({ id: 2, endsMs: 300 }), silence({ id: 3, endsMs: 250 }))
     expect(silenceOf(several, hostDown, 150)?.id).toBe(2)
   })
 
-  test('without a matcher that can be read mutes nothing', () => {
+  test('a silence without valid matchers mutes nothing', () => {
     expect(read(silence({ matchers: [] }), silence({ matchers: ['host=~('] }))).toEqual([])
   })
 })
@@ -57,7 +57,7 @@ const alert = (alertname: string, labels: Labels = {}, severity: AlertSeverity =
   severity,
 })
 
-/** Whether `source` inhibits `target`. */
+/** Reports whether `source` inhibits `target`. */
 const inhibits = (rule: InhibitionPolicy, source: ReturnType<typeof alert>, target: ReturnType<typeof alert>) => {
   const keys = new Set(sourceKeys(routing(rule), source))
   return targetKeys(routing(rule), target).some((key) => keys.has(key))
@@ -69,7 +69,7 @@ const dead: InhibitionPolicy = {
   equal: ['host', 'host=node', 'host=instance'],
 }
 
-describe('a dead host inhibits', () => {
+describe('inhibition by a dead host', () => {
   test.each<[string, Labels, boolean]>([
     ['what bears its name', { host: 'pve1' }, true],
     ['what bears it by another label', { node: 'pve1' }, true],
@@ -79,11 +79,11 @@ describe('a dead host inhibits', () => {
     ['nothing that names no host', { guest: '100' }, false],
     ['nothing by an empty name', { host: '', node: '' }, false],
     ['by one pair that agrees, though another does not', { host: 'pve2', node: 'pve1' }, true],
-  ])('%s', (_, labels, expected) => {
+  ])('a dead host inhibits only related alerts: %s', (_, labels, expected) => {
     expect(inhibits(dead, alert('HostDown', { host: 'pve1' }), alert('GuestDown', labels))).toBe(expected)
   })
 
-  test('an instance is compared without its port, an address of version 6 without its brackets', () => {
+  test('an instance label is compared without its port, and an IPv6 address without its brackets', () => {
     const rule = { ...dead, equal: ['host=instance'] }
     const to = (instance: string, host: string) =>
       inhibits(rule, alert('HostDown', { host }), alert('ServiceDown', { instance }))
@@ -94,13 +94,13 @@ describe('a dead host inhibits', () => {
     expect(to('pve1:http', 'pve1')).toBe(false)
   })
 
-  test('no emergency', () => {
+  test('an emergency is never inhibited', () => {
     expect(inhibits(dead, alert('HostDown', { host: 'pve1' }), alert('OnFailed', { host: 'pve1' }, 'emergency'))).toBe(
       false,
     )
   })
 
-  test('nothing that is a source of the same rule: two could silence each other', () => {
+  test('two sources of the same rule do not inhibit each other', () => {
     const rule = { source: ['severity=critical'], target: ['host=~.+'], equal: ['host'] }
     expect(inhibits(rule, alert('A', { host: 'pve1' }), alert('B', { host: 'pve1' }))).toBe(false)
     expect(inhibits(rule, alert('A', { host: 'pve1' }), alert('B', { host: 'pve1' }, 'warning'))).toBe(true)
@@ -108,20 +108,20 @@ describe('a dead host inhibits', () => {
   })
 })
 
-test('a rule without pairs inhibits all that it matches', () => {
+test('a rule without label pairs inhibits everything that it matches', () => {
   const rule = { source: ['alertname=Maintenance'], target: ['severity=warning'], equal: [] }
   expect(inhibits(rule, alert('Maintenance'), alert('Disk', {}, 'warning'))).toBe(true)
   expect(inhibits(rule, alert('Maintenance'), alert('Disk'))).toBe(false)
 })
 
-test('rules do not mix', () => {
+test('the source of one inhibition rule does not inhibit the targets of another', () => {
   const both = routing(dead, { source: ['alertname=StorageDown'], target: ['alertname=GuestDown'], equal: ['storage'] })
   const sources = new Set(sourceKeys(both, alert('StorageDown', { host: 'pve1', storage: 'nfs' })))
   expect(targetKeys(both, alert('GuestDown', { host: 'pve1' })).some((key) => sources.has(key))).toBe(false)
   expect(targetKeys(both, alert('GuestDown', { storage: 'nfs' })).some((key) => sources.has(key))).toBe(true)
 })
 
-test('a rule that cannot be read inhibits nothing', () => {
+test('an invalid inhibition rule inhibits nothing', () => {
   expect(inhibits({ ...dead, source: ['host=~('] }, alert('HostDown', { host: 'a' }), alert('X', { host: 'a' }))).toBe(
     false,
   )

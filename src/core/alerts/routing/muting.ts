@@ -3,12 +3,14 @@ import { type IncidentStep, type NewIncident, summaryOf } from '../incidents/inc
 import { type Matcher, matchedLabels, matchesAll } from './matchers.ts'
 import { type Inhibition, type Routing, readAll } from './routing.ts'
 
-/** Why an incident is sent to nobody now. */
+/** The reason why notifications for an incident are suppressed. */
 export type MuteCause =
   | { readonly by: 'silence'; readonly silence: Silence }
   | { readonly by: 'inhibition'; readonly source: Incident }
 
-/** The incident as it is with this cause, or without any; the same object where nothing changes. */
+/**
+ * Mutes an incident for the given cause, or unmutes it if there is none. Returns the same object if nothing changes.
+ */
 export function muted<I extends Incident | NewIncident>(incident: I, cause: MuteCause | undefined, nowMs: number): I {
   if (cause === undefined) {
     if (incident.muted === undefined) return incident
@@ -20,12 +22,12 @@ export function muted<I extends Incident | NewIncident>(incident: I, cause: Mute
   return { ...incident, muted: { by: cause.by, id, sinceMs: nowMs } }
 }
 
-/** What comes of a look at whether an incident that fires is muted; undefined where that is as it was. */
+/** Re-evaluates whether a firing incident is muted. Returns the resulting change, or undefined if there is none. */
 export function reviewed(incident: Incident, cause: MuteCause | undefined, nowMs: number): IncidentStep | undefined {
   const next = muted(incident, cause, nowMs)
   if (next === incident) return undefined
   if (cause !== undefined) return { incident: next, lines: [{ kind: 'muted', sentence: whyMuted(cause) }], events: [] }
-  // What was sent before it was muted still fires: that is said again.
+  // If the incident was already notified before it was muted, send a reminder that it is still firing.
   const events: AlertEventKind[] = !incident.told ? ['firing'] : incident.acknowledged === undefined ? ['reminder'] : []
   return {
     incident: next,
@@ -41,8 +43,8 @@ export function whyMuted(cause: MuteCause): string {
 }
 
 /**
- * What of these is sent of an incident as it is. Of one that is muted nothing is, but for the end of what was sent
- * before it was inhibited; under a silence that end only changes the messages that are there.
+ * Returns the events that may be sent for an incident. A muted incident sends only updates and its resolution, and only
+ * if it was notified before. Under a silence, the resolution just edits the existing messages.
  */
 export function notifiable(
   incident: Incident | NewIncident,
@@ -57,10 +59,10 @@ export function notifiable(
   })
 }
 
-/** A silence with its matchers read. */
+/** A silence with its parsed matchers. */
 export type ReadSilence = { readonly silence: Silence; readonly matchers: readonly Matcher[] }
 
-/** One whose matchers cannot be read silences nothing. */
+/** Parses a silence. Returns undefined if its matchers are invalid, so that it silences nothing. */
 export function readSilence(silence: Silence): ReadSilence | undefined {
   const matchers = readAll(silence.matchers)
   return matchers === undefined || matchers.length === 0 ? undefined : { silence, matchers }
@@ -70,7 +72,7 @@ export function isInForce({ startsMs, endsMs }: Silence, nowMs: number): boolean
   return startsMs <= nowMs && nowMs < endsMs
 }
 
-/** The silence that mutes an alert now: of several the one that lasts longest. */
+/** Returns the active silence that matches an alert. If several match, it returns the one that ends last. */
 export function silenceOf(
   silences: readonly ReadSilence[],
   alert: { readonly labels: Labels; readonly severity: AlertSeverity },
@@ -87,12 +89,12 @@ export function silenceOf(
 
 type Matched = { readonly labels: Labels; readonly severity: AlertSeverity }
 
-/** Between the parts of a key; no label holds it. */
+/** Separates the parts of a key. No label contains this character. */
 const SEPARATOR = '\u0000'
 
 /**
- * What an alert inhibits while it fires, as keys: it inhibits an alert that has one of them among its `targetKeys`. Empty for
- * one that is no source. By keys, so that thousands of sources cost a target no more than one does.
+ * Returns the keys by which a firing alert inhibits others: an alert is inhibited if it has one of them among its
+ * `targetKeys`. Using keys keeps the lookup cost constant, even with thousands of source alerts.
  */
 export function sourceKeys(routing: Routing, alert: Matched): readonly string[] {
   const labels = matchedLabels(alert)
@@ -102,8 +104,8 @@ export function sourceKeys(routing: Routing, alert: Matched): readonly string[] 
 }
 
 /**
- * The keys by which an alert can be inhibited. An emergency never is; nor is one by a rule of which it is a source itself,
- * or two dead hosts could silence each other.
+ * Returns the keys by which an alert can be inhibited. Emergencies are never inhibited. A rule also does not apply to
+ * its own sources, because two dead hosts could otherwise inhibit each other.
  */
 export function targetKeys(routing: Routing, alert: Matched): readonly string[] {
   if (alert.severity === 'emergency') return []
@@ -114,7 +116,9 @@ export function targetKeys(routing: Routing, alert: Matched): readonly string[] 
   })
 }
 
-/** One key for each pair that the alert has a value for. Without pairs the rule is about everything that it matches. */
+/**
+ * Returns a key for each label pair that the alert has a value for. A rule without pairs applies to all its matches.
+ */
 function keysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target', labels: Labels): string[] {
   if (inhibition.equal.length === 0) return [`${rule}`]
   return inhibition.equal.flatMap((pair, index) => {
@@ -124,7 +128,9 @@ function keysOf(inhibition: Inhibition, rule: number, side: 'source' | 'target',
   })
 }
 
-/** An `instance` is `name:port` of an exporter; the name identifies the machine. */
+/**
+ * Returns a label's value for comparison. The port is removed from `instance`, because the name identifies the machine.
+ */
 function comparable(label: string, labels: Labels): string {
   const value = (Object.hasOwn(labels, label) ? labels[label] : undefined) ?? ''
   if (label !== 'instance') return value

@@ -26,13 +26,13 @@ const policy = (...routes: Partial<RoutePolicy>[]): AlertPolicy => ({
 
 const host = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'critical' as const }
 
-describe('who is notified', () => {
-  test('the first route that matches', () => {
+describe('routing', () => {
+  test('an alert goes to the receivers of the first matching route', () => {
     const routing = routingOf(policy({ matchers: ['host=pve2'], receivers: ['boss'] }, { receivers: ['night'] }, {}))
     expect(receiversFor(routing, host)).toEqual(['night'])
   })
 
-  test('with goOn the next that matches as well, each receiver once', () => {
+  test('with goOn the next matching route applies too, and each receiver is notified once', () => {
     const routing = routingOf(
       policy(
         { receivers: ['boss', 'ops'], goOn: true },
@@ -43,27 +43,27 @@ describe('who is notified', () => {
     expect(receiversFor(routing, host)).toEqual(['boss', 'ops', 'night'])
   })
 
-  test('goOn at the last route ends there', () => {
+  test('goOn on the last route has no effect', () => {
     expect(receiversFor(routingOf(policy({ goOn: true })), host)).toEqual(['ops'])
   })
 
-  test('only by the severities of a route; none named means all', () => {
+  test('a route applies only to its severities, or to all if it lists none', () => {
     const routing = routingOf(policy({ severities: ['warning', 'info'], receivers: ['night'] }, {}))
     expect(receiversFor(routing, host)).toEqual(['ops'])
     expect(receiversFor(routing, { ...host, severity: 'info' })).toEqual(['night'])
   })
 
-  test('everybody of an emergency, whatever the routes say', () => {
+  test('an emergency goes to all receivers regardless of the routes', () => {
     const routing = routingOf(policy({ severities: ['warning'], receivers: ['night'] }, {}))
     expect(receiversFor(routing, { ...host, severity: 'emergency' })).toEqual(['ops', 'night', 'boss'])
   })
 
-  test('everybody where no route takes it: rather too many than none', () => {
+  test('an alert that matches no route goes to all receivers', () => {
     const routing = routingOf(policy({ matchers: ['host=pve2'] }))
     expect(receiversFor(routing, host)).toEqual(['ops', 'night', 'boss'])
   })
 
-  test('a route with a matcher that cannot be read takes everything', () => {
+  test('a route with an invalid matcher matches everything', () => {
     const routing = routingOf(policy({ matchers: ['host=~('], receivers: ['boss'] }))
     expect(receiversFor(routing, host)).toEqual(['boss'])
   })
@@ -71,7 +71,7 @@ describe('who is notified', () => {
 
 const alert = { labels: { alertname: 'HostDown', host: 'pve1' }, severity: 'critical' as const }
 
-test('a group is of equal labels, equally loud, and held for the same reason', () => {
+test('alerts are grouped by their labels, their severity and the reason why they wait', () => {
   const group = groupOf('group', alert, ['alertname'])
   expect(groupOf('group', { ...alert, labels: { alertname: 'HostDown', host: 'pve2' } }, ['alertname'])).toBe(group)
   expect(groupOf('group', { ...alert, labels: { alertname: 'HostWedged' } }, ['alertname'])).not.toBe(group)
@@ -80,7 +80,7 @@ test('a group is of equal labels, equally loud, and held for the same reason', (
   expect(groupOf('group', alert, ['host', 'constructor'])).toBe(JSON.stringify(['group', 'critical', 'pve1', '']))
 })
 
-test('what a label holds cannot make two groups one', () => {
+test('no label value can make two different groups collide', () => {
   const of = (a: string, b: string) => groupOf('group', { ...alert, labels: { a, b } }, ['a', 'b'])
   expect(of('x","y', '')).not.toBe(of('x', 'y'))
 })
@@ -100,18 +100,18 @@ describe('quiet hours', () => {
     [noon, 12 * 60, true],
     [noon, 13 * 60, false],
     [{ fromMinute: 60, toMinute: 60 }, 60, false],
-  ])('%j at minute %i: %s', (hours, minute, expected) => {
+  ])('whether the quiet hours %j include minute %i is %s', (hours, minute, expected) => {
     expect(isQuiet(hours, 'warning', minute)).toBe(expected)
     expect(isQuiet(hours, 'info', minute)).toBe(expected)
   })
 
-  test('are not for what is critical, nor where there are none', () => {
+  test('quiet hours do not apply to critical alerts, or if none are configured', () => {
     expect(isQuiet(night, 'critical', 0)).toBe(false)
     expect(isQuiet(night, 'emergency', 0)).toBe(false)
     expect(isQuiet(undefined, 'info', 0)).toBe(false)
   })
 
-  test('end at the next minute of that name: ahead, within a day, and at its begin', () => {
+  test('quiet hours end at the start of the next matching minute, within a day', () => {
     const minute = fc.integer({ min: 0, max: 1_439 })
     fc.assert(
       fc.property(minute, minute, fc.integer({ min: 0, max: 59_999 }), (now, to, ms) => {

@@ -2,7 +2,7 @@ import type { AlertSeverity, HeldEvent, Labels } from '../../alert-catalog/types
 import type { AlertPolicy, InhibitionPolicy, QuietHours, RoutePolicy } from '../policy.ts'
 import { type Matcher, matchedLabels, matchesAll, parseMatcher } from './matchers.ts'
 
-/** The routes and inhibitions of a policy with their matchers read, so that no alert pays for that again. */
+/** The routes and inhibition rules of a policy, with their matchers parsed once in advance. */
 export type Routing = {
   readonly receivers: readonly string[]
   readonly routes: readonly (Omit<RoutePolicy, 'matchers'> & { readonly matchers: readonly Matcher[] })[]
@@ -18,8 +18,8 @@ export type Inhibition = {
 type Matched = { readonly labels: Labels; readonly severity: AlertSeverity }
 
 /**
- * A matcher that cannot be read was refused with the configuration; should one come here all the same, a route with it
- * takes everything and an inhibition with it inhibits nothing: better too many alerts than none.
+ * Parses the matchers of a policy. Configuration validation rejects invalid ones. If one gets here anyway, its route
+ * matches everything and its inhibition rule is ignored, because too many alerts are better than none.
  */
 export function routingOf(policy: AlertPolicy): Routing {
   return {
@@ -30,8 +30,8 @@ export function routingOf(policy: AlertPolicy): Routing {
 }
 
 /**
- * Who is notified: the receivers of the first route that matches, and with `goOn` those of the next that matches as well. An
- * emergency goes to everybody.
+ * Returns the receivers of the first matching route, plus those of further matches while `goOn` is set. An emergency
+ * goes to all receivers.
  */
 export function receiversFor(routing: Routing, alert: Matched): readonly string[] {
   if (alert.severity === 'emergency') return routing.receivers
@@ -43,11 +43,11 @@ export function receiversFor(routing: Routing, alert: Matched): readonly string[
     for (const receiver of route.receivers) receivers.add(receiver)
     if (!route.goOn) return [...receivers]
   }
-  // The last route takes everything; a policy without one notifies everybody rather than nobody.
+  // The last route should match everything. If it does not, notify all receivers rather than none.
   return receivers.size > 0 ? [...receivers] : routing.receivers
 }
 
-/** Matchers that are all readable; undefined where one is not. */
+/** Parses a list of matchers. Returns undefined if any of them is invalid. */
 export function readAll(texts: readonly string[]): readonly Matcher[] | undefined {
   const read = texts.map(parseMatcher)
   return read.every((parsed) => parsed.ok) ? read.map(({ matcher }) => matcher) : undefined
@@ -65,8 +65,8 @@ function inhibitionOf({ source, target, equal }: InhibitionPolicy): Inhibition[]
 }
 
 /**
- * What waits together for one receiver: alerts with the same values of the labels of `groupBy`, equally loud, and held
- * for the same reason, so that what waits for the morning holds nothing else back.
+ * Returns the key by which a receiver's alerts are grouped. Besides the `groupBy` labels it includes the severity and
+ * the reason for waiting, so that alerts deferred by quiet hours do not delay others.
  */
 export function groupOf(
   why: HeldEvent['why'],
@@ -80,7 +80,7 @@ export function groupOf(
 const DAY_MINUTES = 1_440
 const MINUTE_MS = 60_000
 
-/** Whether what is that loud waits for the morning at this minute of the local day. Critical never does. */
+/** Reports whether quiet hours defer this severity at this local time. Critical alerts are never deferred. */
 export function isQuiet(hours: QuietHours | undefined, severity: AlertSeverity, minuteOfDay: number): boolean {
   if (hours === undefined || severity === 'critical' || severity === 'emergency') return false
   const { fromMinute, toMinute } = hours
@@ -89,8 +89,8 @@ export function isQuiet(hours: QuietHours | undefined, severity: AlertSeverity, 
 }
 
 /**
- * The begin of the next minute `toMinute` of the local day, in wall-clock milliseconds. On a day with a change of the
- * clocks it may be an hour off: whoever wakes then asks `isQuiet` again.
+ * Returns the wall-clock time in milliseconds at which the local day next reaches `toMinute`. It can be an hour off
+ * across a daylight saving change, so the caller must check quiet hours again at that time.
  */
 export function nextMinuteMs(toMinute: number, minuteOfDay: number, nowMs: number): number {
   const minutes = (toMinute - minuteOfDay + DAY_MINUTES) % DAY_MINUTES || DAY_MINUTES

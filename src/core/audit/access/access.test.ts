@@ -17,7 +17,7 @@ const request = (features: readonly (typeof PROXMOX_FEATURES)[number][], major =
   major,
 })
 
-/** What somebody has for whom these lines were run, by the rules of Proxmox: further down replaces what comes from above. */
+/** Computes the permissions that result from these commands. As in Proxmox, a deeper entry replaces inherited ones. */
 function afterwards(lines: readonly string[]): Record<string, string[]> {
   const roles = new Map(
     lines
@@ -50,7 +50,7 @@ describe('the privileges of the features', () => {
     ['ceph-flags', '/cluster/ceph/flags/{flag}', 'PUT', '/'],
     ['views', '/cluster/ha/status/current', 'GET', '/'],
     ['agent', '/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces', 'GET', '/vms/{vmid}'],
-  ] as const)('%s are those that the schema of the API asks for', (feature, path, method, on) => {
+  ] as const)('the privileges of %s match the API schema', (feature, path, method, on) => {
     const [, where, privileges] = (API[path]?.[method]?.permissions ?? []) as [string, string, string[]]
     expect(where).toBe(on)
     const need = FEATURES[feature].needs.find(
@@ -60,7 +60,7 @@ describe('the privileges of the features', () => {
     expect(need?.anyOf[0]).toBe(privileges[0])
   })
 
-  it('are granted by the commands, whichever features are wanted, and nothing dangerous besides', () => {
+  it('the role commands grant the privileges of any set of features, and nothing else that is dangerous', () => {
     fc.assert(
       fc.property(fc.subarray([...PROXMOX_FEATURES]), fc.constantFrom(7, 8, 9), (more, major) => {
         const features = PROXMOX_FEATURES.filter((each) => each === 'views' || more.includes(each))
@@ -71,7 +71,7 @@ describe('the privileges of the features', () => {
     )
   })
 
-  it('are reported where they are missing, and on which node alone', () => {
+  it('missing privileges are reported, even if only one node lacks them', () => {
     const had = { '/': ['Sys.Audit'], '/nodes': ['Sys.Audit', 'Sys.Syslog'], '/nodes/pve2': ['Sys.Audit'], '/vms': [] }
     expect(missingFor('journals', had)).toEqual([{ path: '/nodes/pve2', privilege: 'Sys.Syslog' }])
     expect(missingFor('views', had)).toEqual([
@@ -81,7 +81,7 @@ describe('the privileges of the features', () => {
     expect(missingFor('node-watchdog', {})).toEqual([{ path: '/', privilege: 'Sys.Console' }])
   })
 
-  it('that are more than what is wanted are named with their paths', () => {
+  it('surplus privileges are reported with their paths', () => {
     const all = {
       '/': ['Sys.Audit', 'Sys.Modify', 'Permissions.Modify'],
       '/nodes': ['Sys.Modify'],
@@ -90,7 +90,7 @@ describe('the privileges of the features', () => {
     expect(surplus(['views', 'updates'], all)).toEqual({ 'Sys.Modify': ['/'], 'Permissions.Modify': ['/'] })
   })
 
-  it('include all that the patching guide grants, and no more', () => {
+  it('a patching token may have exactly the privileges that the patching guide grants', () => {
     const guests = ['VM.Audit', 'VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup']
     const guide = { '/vms': guests, '/vms/101': guests, '/storage/pbs': ['Datastore.Audit', 'Datastore.AllocateSpace'] }
     expect(surplus(['views'], { '/vms': ['VM.Audit', 'VM.Snapshot'] })).toEqual({})
@@ -100,7 +100,7 @@ describe('the privileges of the features', () => {
     expect(surplus(['views'], { '/': ['VM.Snapshot'] })).toEqual({ 'VM.Snapshot': ['/'] })
   })
 
-  it('of Proxmox 8 have their own name for the agent, and another way to run replication', () => {
+  it('Proxmox VE 8 needs different privileges for the guest agent and for replication', () => {
     const had = (major: number) => afterwards(roleCommands(request(['views', 'agent', 'power'], major)))
     expect(had(8)['/vms']).toEqual(['VM.Audit', 'VM.Monitor', 'VM.PowerMgmt'])
     expect(had(8)['/storage']).toEqual(['Datastore.Allocate', 'Datastore.Audit'])
@@ -112,7 +112,7 @@ describe('the privileges of the features', () => {
     })
   })
 
-  it('are those of the oldest node', () => {
+  it('the oldest node determines which privileges are needed', () => {
     expect(majorOf(['9.2.11', undefined, 'pve-manager/8.4.1/2a5fa54a8503f96d'])).toBe(8)
     expect(majorOf([undefined])).toBe(9)
   })

@@ -1,4 +1,4 @@
-/** What the watchdog does with Proxmox beyond looking, and looking itself. Which of them are wanted, the configuration says. */
+/** The features that use the Proxmox API. The configuration determines which of them are enabled. */
 export const PROXMOX_FEATURES = [
   'views',
   'agent',
@@ -19,11 +19,11 @@ export type AccessPath = '/' | '/nodes' | '/vms' | '/storage'
 
 export type Need = {
   readonly path: AccessPath
-  /** One of these is enough; the first is the one to grant. */
+  /** Any one of these privileges is enough. The first is the one to grant. */
   readonly anyOf: readonly string[]
-  /** Below it, too: a token without that sees only a part. */
+  /** True if the privilege is also needed on subpaths, because the token would otherwise see only some objects. */
   readonly below: boolean
-  /** The first major version of Proxmox VE that asks for it, and the first that no longer does. */
+  /** The first major version of Proxmox VE that requires the privilege, and the first that no longer does. */
   readonly from?: number
   readonly until?: number
 }
@@ -31,9 +31,9 @@ export type Need = {
 type Feature = { readonly means: string; readonly needs: readonly Need[] }
 
 /**
- * From the `permissions` of each call in the sources of 7.4, 8.4 and 9.2 (pve-manager, qemu-server and pve-ha-manager,
- * PVE/API2). A privilege that a version does not know makes the whole `pveum` command fail: with 9.0 VM.Monitor went, and
- * VM.GuestAgent.* and VM.Replicate came (pve-access-control, PVE/AccessControl.pm).
+ * The privileges that each feature needs, taken from the `permissions` of each API call in Proxmox VE 7.4, 8.4 and 9.2
+ * (PVE/API2 in pve-manager, qemu-server and pve-ha-manager). An unknown privilege makes the whole `pveum` command fail.
+ * Version 9.0 removed VM.Monitor and added VM.GuestAgent.* and VM.Replicate (pve-access-control, PVE/AccessControl.pm).
  */
 export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   views: {
@@ -115,17 +115,17 @@ export const FEATURES: Readonly<Record<ProxmoxFeature, Feature>> = {
   },
 }
 
-/** The newest major version that is known: taken where nobody reports it. */
+/** The newest known major version, which is assumed if no node reports its version. */
 const LATEST = 9
 
-/** What a major version of Proxmox VE asks for. */
+/** Returns the privileges that a feature needs on a major version of Proxmox VE. */
 export function needsOf(feature: ProxmoxFeature, major = LATEST): readonly Need[] {
   return FEATURES[feature].needs.filter(
     ({ from = 0, until = Number.POSITIVE_INFINITY }) => major >= from && major < until,
   )
 }
 
-/** Of a cluster whose nodes have these versions, such as `9.2.11` or `pve-manager/8.4.1/...`: the oldest counts. */
+/** Returns the oldest major version among version strings such as `9.2.11` or `pve-manager/8.4.1/...`. */
 export function majorOf(versions: readonly (string | undefined)[]): number {
   const known = versions.flatMap((version) => /(?:^|\/)(\d+)\./.exec(version ?? '')?.[1] ?? [])
   return known.length === 0 ? LATEST : Math.min(...known.map(Number))

@@ -1,13 +1,14 @@
 import { type Need, needsOf, type ProxmoxFeature } from './features.ts'
 
-/** Path to the privileges that are had on it, as `GET /access/permissions` reports. */
+/** Maps each path to the privileges granted on it, as returned by `GET /access/permissions`. */
 export type Permissions = Readonly<Record<string, readonly string[]>>
 
 export type MissingPrivilege = { readonly path: string; readonly privilege: string }
 
 /**
- * What a feature lacks, and where. A path that is not reported inherits from the nearest one above it. An entry further down
- * replaces what comes from above (pveum(1)), so that one node or guest may lack what the rest has. `major`: of Proxmox VE.
+ * Returns the privileges that a feature lacks, with their paths. An unlisted path inherits from its nearest parent. A
+ * deeper entry replaces inherited privileges (pveum(1)), so a single node or guest can lack what the others have.
+ * `major` is the major version of Proxmox VE.
  */
 export function missingFor(
   feature: ProxmoxFeature,
@@ -21,7 +22,7 @@ export function missingFor(
   )
 }
 
-/** For a feature that needs privileges only on guests: whether it has them on this one. */
+/** Reports whether a feature that needs only guest privileges has them on the given guest. */
 export function allowsOnGuest(
   feature: ProxmoxFeature,
   vmid: number,
@@ -45,26 +46,26 @@ function had(path: string, permissions: Permissions): readonly string[] {
   }
 }
 
-/** Those that let their owner change the cluster, read secrets, or hand out more. */
+/** The privileges that allow changing the cluster, reading secrets, or granting further privileges. */
 const DANGEROUS =
   /^(?:Permissions\.Modify|User\.Modify|Realm\.|Group\.|Sys\.(?:Modify|Console|PowerMgmt|Incoming|AccessNetwork)|VM\.(?:Allocate|Clone|Config|Console|Migrate|PowerMgmt|Snapshot|Backup|Replicate|Monitor|GuestAgent\.(?:File|Unrestricted))|Datastore\.Allocate|Pool\.Allocate|SDN\.Allocate|Mapping\.Modify)/
 
 /**
- * What docs/automated-patching-guide.md grants: snapshots, rollbacks, and seeing backups. Patching has no key in the
- * configuration, so a token that may take snapshots counts as set up for it.
+ * The privileges that docs/automated-patching-guide.md grants for snapshots, rollbacks and listing backups. Patching
+ * has no configuration key, so a token that can take snapshots is assumed to be set up for it.
  */
 const PATCHING: readonly Need[] = [
   { path: '/vms', anyOf: ['VM.Snapshot', 'VM.PowerMgmt', 'VM.Backup'], below: true },
   { path: '/storage', anyOf: ['Datastore.AllocateSpace'], below: true },
 ]
 
-/** The guide grants nothing on `/`: a token that may take snapshots there is an administrator's. */
+/** The patching guide grants nothing on `/`, so a token that can take snapshots there belongs to an administrator. */
 function isForPatching(permissions: Permissions): boolean {
   const inherits = had('/', permissions).includes('VM.Snapshot')
   return !inherits && Object.values(permissions).some((privileges) => privileges.includes('VM.Snapshot'))
 }
 
-/** What is had and no wanted feature asks for, where it can do harm: privilege to the paths on which it is had. */
+/** Returns the dangerous privileges that no enabled feature needs, each with the paths on which it is granted. */
 export function surplus(
   features: readonly ProxmoxFeature[],
   permissions: Permissions,

@@ -2,11 +2,11 @@ import { FEATURES, type Need, needsOf, type ProxmoxFeature } from './features.ts
 
 export type RoleRequest = {
   readonly features: readonly ProxmoxFeature[]
-  /** `user@realm`. */
+  /** The user, in the form `user@realm`. */
   readonly user: string
-  /** The name of the token within the user; missing for a user that logs in with a password. */
+  /** The name of the user's token. It is undefined for a user that logs in with a password. */
   readonly token?: string
-  /** Of Proxmox VE: 9 unless it is older. */
+  /** The major version of Proxmox VE, which is 9 unless the cluster is older. */
   readonly major: number
 }
 
@@ -14,15 +14,16 @@ type Role = {
   readonly name: string
   readonly path: string
   readonly privileges: readonly string[]
-  /** Down the tree. */
+  /** Whether the role also applies to subpaths. */
   readonly propagate: boolean
   readonly why: string
 }
 
 /**
- * Shell lines that make the user, its token and its roles, with the least that the features need, or bring those that are
- * there up to date: `pveum role add` fails where the role exists, `role modify` where it does not. A token whose privileges
- * are separate has what both it and its user have, so that both are granted the same. Its secret is shown once.
+ * Returns shell commands that create or update the user, token and roles with the minimum privileges for the features.
+ * Both `pveum role add` and `role modify` are needed, because the first fails if the role exists and the second if it
+ * does not. A privilege-separated token has only the privileges that its user also has, so both get the same roles. The
+ * token's secret is shown only once.
  */
 export function roleCommands(request: RoleRequest): readonly string[] {
   const { user, token, major } = request
@@ -49,7 +50,7 @@ export function roleCommands(request: RoleRequest): readonly string[] {
   ]
 }
 
-/** Each is made where it is not there: the tokens of a user that does not exist cannot be listed. */
+/** Creates the user and token if they are missing. Listing a user's tokens fails if the user does not exist. */
 function userCommands({ user, token }: RoleRequest): readonly string[] {
   const add = `pveum user token list ${user} >/dev/null 2>&1 || pveum user add ${user} --comment "proxmox-watchdog"`
   if (token === undefined) return ['# The user. Give it a password with: pveum passwd.', add]
@@ -62,8 +63,8 @@ function userCommands({ user, token }: RoleRequest): readonly string[] {
 }
 
 /**
- * One role for what is the same everywhere, and one for each branch that needs more. A role further down replaces what
- * is inherited, so that those hold what is needed for looking, too.
+ * Returns one read-only role for the root, and one role for each subtree that needs more. A deeper role replaces the
+ * inherited one, so it must repeat the read privileges.
  */
 function rolesFor({ features, major }: RoleRequest): readonly Role[] {
   const needs = features.flatMap((feature) => needsOf(feature, major))
@@ -99,7 +100,7 @@ function isAudit(privilege: string): boolean {
   return /^(?:Sys|VM|Datastore)\.Audit$/.test(privilege)
 }
 
-/** What a shell line may hold of names from outside: pveum takes no others anyway. */
+/** Reports whether a user name is safe in a shell command. pveum accepts no other names anyway. */
 export function isUserName(user: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._-]{0,60}@[A-Za-z][A-Za-z0-9._-]{1,31}$/.test(user)
 }

@@ -6,10 +6,12 @@ import type { Held, Rule, Scene } from './rule.ts'
 import { guestWith } from './rule.ts'
 import { intervalS } from './schedule.ts'
 
-/** A failure that no job repeats, such as of a backup by hand, is reported for so long. */
+/** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
 const BY_HAND_S = 86_400
 
-/** Each guest bears its own failure, whatever else was in the job; the node bears what kept a job from its guests. */
+/**
+ * A guest's failure is attributed to the guest. A failure that kept the job from its guests is attributed to the node.
+ */
 const backupFailed: Rule = {
   name: 'PveBackupFailed',
   holding({ model }) {
@@ -33,7 +35,7 @@ const backupFailed: Rule = {
   },
   isKnown({ model }, subject) {
     if (!model.trusted || model.sections.tasks?.fresh !== true || isBackupUnread(model.tasks)) return false
-    // The list of tasks is short: that there is no backup in it any more says nothing, unless the guest is gone.
+    // The task list is short, so a failure that has dropped off it is not resolved unless the guest or node is gone.
     if (!subject.includes('/')) {
       const isThere = model.nodes.some(({ name }) => name === subject)
       return !isThere || model.tasks.some(({ type, node, endS }) => type === 'vzdump' && node === subject && endS)
@@ -45,7 +47,7 @@ const backupFailed: Rule = {
   over: (subject) => `The last backup of ${subject} succeeded, or no backup job covers it any more.`,
 }
 
-/** Of a guest whose jobs were all disabled nobody expects a backup. */
+/** Reports whether a failed backup still matters. It does not if all jobs of the guest are disabled. */
 function isRepeated({ backupJob, lastBackup }: GuestModel, { at }: ClusterModel): boolean {
   if (backupJob === 'none') return at.wallMs / 1000 - (lastBackup?.endS ?? 0) < BY_HAND_S
   return backupJob !== 'disabled'
@@ -57,7 +59,7 @@ const notBackedUp: Rule = {
     if (backups?.fresh !== true) return []
     const without = guests.filter(({ backedUp }) => backedUp === false)
     if (without.length === 0) return []
-    // Where nothing is backed up at all that is one thing to report, and not one for each guest.
+    // If no job is enabled at all, report that once instead of once per guest.
     if (!backups.value.jobs.some(({ enabled }) => enabled)) {
       return [{ subject: '', sentence: 'No backup job is enabled, so no guest is backed up.' }]
     }
@@ -71,11 +73,11 @@ const notBackedUp: Rule = {
     guest === '' ? 'A backup job is enabled.' : `${guest} is now in a backup job, or no longer needs one.`,
 }
 
-/** Those that are to run at all. */
+/** Returns the replication jobs that are expected to run. */
 const jobs = ({ trusted, replication }: ClusterModel) =>
   trusted ? replication.filter(({ fresh, idle }) => fresh && idle === undefined) : []
 
-/** Nobody reports on a source that is offline: then there is nothing to say. */
+/** Only the source node reports on a job, so its state is unknown while that node is offline. */
 const knowsJob: Rule['isKnown'] = ({ model }, subject) => {
   const job = model.replication.find(({ id }) => id === subject)
   return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
@@ -95,7 +97,7 @@ const replicationFailed: Rule = {
   over: (job) => `Replication job ${job} succeeded, or was disabled or removed.`,
 }
 
-/** A node that is down or rebooting takes no copy, and what failed meanwhile is tried again within minutes. */
+/** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
 function waitsForBoot({ source, target, lastTryS }: Replication, { boots, stops, model }: Scene): string | undefined {
   const nowS = model.at.wallMs / 1000
   for (const node of [source, target]) {
@@ -106,7 +108,10 @@ function waitsForBoot({ source, target, lastTryS }: Replication, { boots, stops,
   return undefined
 }
 
-/** Proxmox waits up to half an hour before it tries a failed job again (pve-guest-common, PVE/ReplicationState.pm, job_status). */
+/**
+ * Proxmox waits up to half an hour before it retries a failed job (pve-guest-common, PVE/ReplicationState.pm,
+ * job_status).
+ */
 const AFTER_BOOT_S = 2_400
 const STALE_INTERVALS = 3
 const GRACE_S = 900
@@ -115,7 +120,7 @@ const replicationStale: Rule = {
   name: 'PveReplicationStale',
   holding: (scene) =>
     jobs(scene.model)
-      // One that never ran yet is judged by when it should have.
+      // A job that has never succeeded is measured against its scheduled time.
       .filter(({ lastSyncS, nextSyncS, schedule }) => {
         const nowS = scene.model.at.wallMs / 1000
         if (lastSyncS === 0) return nextSyncS > 0 && nowS > nextSyncS + GRACE_S

@@ -23,12 +23,14 @@ const guestDown: Rule = {
   over: (guest) => `${guest} is running, or is no longer expected to run.`,
 }
 
-/** Somebody has hibernated it: Proxmox does that to none by itself. */
+/** Reports whether a user hibernated the guest. Proxmox never does this by itself. */
 function sleeps(guest: GuestModel): boolean {
   return guest.lock === 'suspended' && !isManagedByHa(guest)
 }
 
-/** HA starts what it is to keep started at once; a node only when it boots. */
+/**
+ * Reports whether a guest is waiting for its first start. HA starts guests at once, but a node does so only at boot.
+ */
 function isYetToStart(guest: GuestModel, { boots }: Scene): boolean {
   const boot = boots[guest.node]
   return boot !== undefined && !isManagedByHa(guest) && waitsForFirstStart(guest, boot)
@@ -40,7 +42,10 @@ function down(guest: GuestModel): string {
   return `${guestName(guest)} is stopped on ${guest.node}, although ${why}.${locked}`
 }
 
-/** Its own noise: a task that stops or moves it, a node that is going down or coming up, or that is in somebody's hands. */
+/**
+ * Explains why a guest is expected to be down: it has a running task, or its node is stopping, booting or in
+ * maintenance.
+ */
 function rests({ node, task, ha }: GuestModel, { model, boots, stops, clues }: Scene): string | undefined {
   if (task !== undefined) return `A ${task.type} task is running on it.`
   if (clues.inHands?.includes(node) === true) return `${node} is in maintenance or was switched off on purpose.`
@@ -52,7 +57,7 @@ function rests({ node, task, ha }: GuestModel, { model, boots, stops, clues }: S
 
 const MOVING = new Set(['migrate', 'relocate', 'recovery', 'fence', 'request_stop'])
 
-/** How long it has had the tag is remembered by the alert itself, which waits for a day. */
+/** The age of the tag is not stored, because the alert itself stays pending for a day. */
 const maintenanceTagStale: Rule = {
   name: 'PveGuestMaintenanceTagStale',
   holding: (scene) =>
@@ -98,7 +103,7 @@ const notStarted: Rule = {
   over: (node) => `The guests that start at boot on ${node} are running, or are no longer expected to run.`,
 }
 
-/** A guest that sleeps on disk is locked for as long as it does. */
+/** A guest that is suspended to disk stays locked without a task. */
 const NO_TASK_NEEDED = new Set(['suspended'])
 
 const lockStuck: Rule = {

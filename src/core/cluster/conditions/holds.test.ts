@@ -32,7 +32,7 @@ const qdevice = (state: QDevice['state']): LabSpec => ({
 const error = (code: ApiFailure) => ({ errors: { tasks: { at: NOW, code, sentence: 'Refused.' } } })
 type Case = [string, LabSpec, string[], Clues?]
 
-describe('what holds', () => {
+describe('cluster conditions', () => {
   it.each<Case>([
     ['nothing, where all is healthy', { guests: [guest(100, 'pve1')], configs: onboot }, []],
     ['a dead node', { nodes: five, specs: dead5 }, ['PveVotesMissing home', 'PveNodeOffline home/pve5']],
@@ -248,30 +248,33 @@ describe('what holds', () => {
     ['a reboot on order', {}, [], { reboots: { pve1: { at: ago(60), verdict: verdict('clean-reboot') } } }],
     ['a reboot of our own', {}, [], { reboots: { pve1: { at: ago(60), verdict: verdict('own-cycle') } } }],
     ['a reboot that is no news', {}, [], { reboots: { pve1: { at: ago(4000), verdict: verdict('panic') } } }],
-  ])('%s', (_, spec, expected, clues = {}) => {
+  ])('the expected cluster alerts are raised: %s', (_, spec, expected, clues = {}) => {
     expect(held(findingsIn(spec, [], clues))).toEqual(expected)
   })
 })
 
-describe('a guest of HA', () => {
+describe('a guest managed by HA', () => {
   const ha = (state: string, requestState: string) => ({
     services: [{ sid: 'vm:100', node: 'pve1', state, requestState }],
   })
   it.each([
     ['started', 'started', true],
-    // A person wants it stopped, and onboot has no say where HA manages it.
+    // An operator wants the guest stopped, and onboot is irrelevant while HA manages it.
     ['stopped', 'stopped', false],
     ['disabled', 'disabled', false],
     ['freeze', 'started', true],
-    // HA does as if it were not there: onboot counts.
+    // HA ignores the guest, so onboot applies.
     ['ignored', 'ignored', true],
     ['relocate', 'started', false],
-  ])('in %s, asked to be %s', (state, requestState, down) => {
-    const names = held(findingsIn({ guests: [stopped], configs: onboot, ha: ha(state, requestState) }))
-    expect(names.includes('PveGuestDown home/qemu/100')).toBe(down)
-  })
+  ])(
+    'a stopped guest in HA state %s with the requested state %s is down only if it should run',
+    (state, requestState, down) => {
+      const names = held(findingsIn({ guests: [stopped], configs: onboot, ha: ha(state, requestState) }))
+      expect(names.includes('PveGuestDown home/qemu/100')).toBe(down)
+    },
+  )
 
-  it('need not start with its node to be missed', () => {
+  it('a stopped HA guest is reported as down even without onboot', () => {
     const spec = { guests: [stopped], configs: { 'qemu/100': config({ onboot: false }) }, ha: ha('started', 'started') }
     expect(held(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
   })
@@ -285,14 +288,14 @@ describe('tags that silence', () => {
     [['premaintenance'], false],
     [['no', 'alert'], false],
     [[], false],
-  ])('%j', (tags, silenced) => {
+  ])('the tags %j silence a guest only if they include a silencing tag', (tags, silenced) => {
     const names = held(findingsIn({ guests: [{ ...stopped, tags }], configs: onboot }))
     expect(names.includes('PveGuestDown home/qemu/100')).toBe(!silenced)
   })
 })
 
-describe('sentences', () => {
-  it('say who, what and how many more', () => {
+describe('alert descriptions', () => {
+  it('alert descriptions name the subject, the problem and the remaining margin', () => {
     const said = Object.fromEntries(findingsIn({ specs: cutOff3 }).map(({ name, sentence }) => [name, sentence]))
     expect(said.PveQuorumLost).toBe(
       'pve3 has lost quorum: it sees no other node. The others have quorum. If HA is active on it, its watchdog resets it.',

@@ -24,7 +24,7 @@ import type { Clues } from './rule.ts'
 
 type Case = [string, LabSpec, string[], Clues?]
 
-describe('no noise of its own', () => {
+describe('suppression of expected conditions', () => {
   const down = { guests: [stopped], configs: onboot }
   const booting = { specs: { pve1: { view: { own: read(nodeStatus({ uptimeS: 60 })) } } } }
   const quiet: Case[] = [
@@ -39,18 +39,18 @@ describe('no noise of its own', () => {
     ['maintenance in Proxmox', { ...down, ha: { nodeStates: { pve1: 'maintenance' } } }, []],
     ['maintenance of ours', down, [], { inHands: ['pve1'] }],
   ]
-  it.each<Case>(quiet)('%s begins nothing', (_, spec, _expected, clues = {}) => {
+  it.each<Case>(quiet)('%s raises no alert', (_, spec, _expected, clues = {}) => {
     expect(held(findingsIn(spec, [], clues))).toEqual([])
   })
 
-  it.each<Case>(quiet)('%s lets what waits start again, and what fires go on', (_, spec, _expected, clues = {}) => {
+  it.each<Case>(quiet)('%s resets a pending alert and leaves a firing one alone', (_, spec, _expected, clues = {}) => {
     expect(over(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', false)], clues))).toEqual([
       'PveGuestDown home/qemu/100',
     ])
     expect(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100', true)], clues)).toEqual([])
   })
 
-  it('a backup of another guest excuses nothing', () => {
+  it('a backup of another guest does not suppress the alert for a stopped guest', () => {
     expect(held(findingsIn({ ...down, tasks: [task('vzdump', 'pve1', '101')] }))).toEqual([
       'PveGuestDown home/qemu/100',
     ])
@@ -65,12 +65,12 @@ describe('no noise of its own', () => {
     expect(held(judgeConditions(late, []).findings)).toContain('PveNodeOffline home/pve5')
   })
 
-  it('a node that is in maintenance is not missed', () => {
+  it('a node in maintenance is not reported as offline', () => {
     expect(held(findingsIn({ nodes: five, specs: dead5 }, [], { inHands: ['pve5'] }))).toEqual(['PveVotesMissing home'])
   })
 })
 
-describe('what could not be read lately', () => {
+describe('stale data', () => {
   const guests = [stopped]
   it.each([
     ['no view', { specs: allOld, guests, configs: onboot }],
@@ -79,7 +79,7 @@ describe('what could not be read lately', () => {
       'old rows',
       { guests, configs: onboot, view: { resources: undefined, tasks: undefined, ha: read(haStatus([]), 500) } },
     ],
-  ])('is neither on nor over: %s', (_, spec) => {
+  ])('alerts neither fire nor resolve without fresh data: %s', (_, spec) => {
     const opened = [
       'PveGuestDown home/qemu/100',
       'PveGuestLockStuck home/qemu/100',
@@ -96,17 +96,17 @@ describe('what could not be read lately', () => {
     }
   })
 
-  it('a failed backup that is no longer in the list stays', () => {
+  it('a backup alert keeps firing after the task drops off the list', () => {
     expect(findingsIn({ guests: [guest(100, 'pve1')] }, [open('PveBackupFailed', 'home/qemu/100')])).toEqual([])
   })
 
-  it('a guest of a node that is away is neither down nor healthy', () => {
+  it('a guest on an offline node counts as neither down nor healthy', () => {
     const spec = { nodes: five, specs: dead5, guests: [guest(100, 'pve5')], configs: onboot }
     const findings = findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')])
     expect([...held(findings), ...over(findings)]).not.toContain('PveGuestDown home/qemu/100')
   })
 
-  it('what only an unresponsive node could report stays', () => {
+  it('an alert stays unchanged if only an unresponsive node could report on it', () => {
     const opened = [
       open('PveTimeSkew', 'home/pve2'),
       open('PveUpdatesPending', 'home/pve2'),
@@ -116,7 +116,7 @@ describe('what could not be read lately', () => {
   })
 })
 
-describe('what is over', () => {
+describe('resolution', () => {
   it.each([
     ['PveNodeOffline', 'home/pve3'],
     ['PveQuorumLost', 'home'],
@@ -136,7 +136,7 @@ describe('what is over', () => {
     ['PveApiUnreadable', 'home/pve1'],
     ['PveFenceCountdown', 'home/pve1'],
     ['PveNodeRebooted', 'home/pve1'],
-  ])('%s of %s', (name, subject) => {
+  ])('%s resolves for %s in a healthy cluster', (name, subject) => {
     const spec = { guests: [guest(100, 'pve1')], configs: onboot, storages: [storage('pve1', 'local')] }
     expect(
       over(
@@ -148,7 +148,7 @@ describe('what is over', () => {
     ).toEqual([`${name} ${subject}`])
   })
 
-  it('a later good backup', () => {
+  it('a later successful backup resolves PveBackupFailed', () => {
     const good = task('vzdump', 'pve2', '100', { startS: NOW_S - 5, endS: NOW_S - 1, status: 'OK' })
     const findings = findingsIn({ guests: [guest(100, 'pve2')], tasks: [failedDump, good] }, [
       open('PveBackupFailed', 'home/qemu/100'),
@@ -163,7 +163,7 @@ describe('what is over', () => {
     ])
   })
 
-  it('a replication that was disabled while it failed', () => {
+  it('the alert for a failing replication job resolves when the job is disabled', () => {
     const idle = job('100-0', 'pve1', { lastSyncS: NOW_S - 400_000, failures: 3, error: 'no route', idle: 'disabled' })
     const opened = [open('PveReplicationFailed', 'home/100-0'), open('PveReplicationStale', 'home/100-0')]
     expect(over(findingsIn({ replication: [idle] }, opened))).toEqual([
@@ -172,7 +172,7 @@ describe('what is over', () => {
     ])
   })
 
-  it('is not said of another cluster', () => {
+  it('the alerts of another cluster are never resolved', () => {
     expect(findingsIn({}, [open('PveNodeOffline', 'homestead/pve3'), open('PveNodeOffline', 'away')])).toEqual([])
   })
 })
@@ -184,7 +184,7 @@ describe('guests that a boot did not start', () => {
     specs: { pve1: { view: { own: read(nodeStatus({ uptimeS })) } } },
   })
 
-  it('are reported once the node has started what it starts', () => {
+  it('guests that did not start at boot are reported once the node has finished its starts', () => {
     expect(held(findingsIn(uptime(400)))).toEqual(['PveGuestDown home/qemu/100', 'PveGuestNotStarted home/pve1'])
     expect(held(findingsIn(uptime(120)))).toEqual([])
     const done = task('startall', 'pve1', '', { startS: NOW_S - 60, endS: NOW_S - 1, status: 'OK' })
@@ -192,14 +192,14 @@ describe('guests that a boot did not start', () => {
     expect(held(findingsIn({ ...uptime(900), tasks: [task('startall', 'pve1')] }))).toEqual([])
   })
 
-  it('are not reported for a boot that was not watched, nor once they have run or were stopped by hand', () => {
+  it('guests are not reported as not started after an unobserved boot, or if they ran or were stopped by hand', () => {
     expect(held(findingsIn(uptime(100_000)))).toEqual(['PveGuestDown home/qemu/100'])
     const byHand = task('qmstop', 'pve1', '100', { startS: NOW_S - 60, endS: NOW_S - 50, status: 'OK' })
     expect(held(findingsIn({ ...uptime(400), tasks: [byHand] }))).toEqual(['PveGuestDown home/qemu/100'])
   })
 })
 
-describe('a stopped guest that is to start with its node', () => {
+describe('a stopped onboot guest', () => {
   const made = (type: string, more = {}) => task(type, 'pve1', '100', { startS: NOW_S - 90, endS: NOW_S - 80, ...more })
   const copy = (tasks: LabSpec['tasks'] = [], createdS?: number): LabSpec => ({
     guests: [stopped],
@@ -220,7 +220,7 @@ describe('a stopped guest that is to start with its node', () => {
     ['was restored since', copy([made('qmrestore')], NOW_S - 90_000_000)],
     ['has the number of one that ran before', copy([made('qmstop', { startS: NOW_S - 95 }), made('qmrestore')])],
     ['was not to start when its node booted', copy([startall({})])],
-  ])('is not down while it waits for its first start: it %s', (_, spec) => {
+  ])('a guest that waits for its first start is not down: it %s', (_, spec) => {
     expect(held(findingsIn(spec))).toEqual([])
     expect(over(findingsIn(spec, [open('PveGuestDown', 'home/qemu/100')]))).toEqual(['PveGuestDown home/qemu/100'])
   })
@@ -230,11 +230,11 @@ describe('a stopped guest that is to start with its node', () => {
     ['may have run since, for the list of tasks is cut short', copy(many, NOW_S - 80)],
     ['was started when its node booted', copy([startall({ 100: { ok: true } })])],
     ['was moved since', copy([made('qmigrate')], NOW_S - 900_000)],
-  ])('is down if it %s', (_, spec) => {
+  ])('a stopped onboot guest is down if it %s', (_, spec) => {
     expect(held(findingsIn(spec))).toEqual(['PveGuestDown home/qemu/100'])
   })
 
-  it('is judged by what was seen of it, once no task shows it any more', () => {
+  it('a stopped guest is classified by earlier observations once its tasks have dropped off the list', () => {
     const later = (spec: LabSpec, first: LabSpec) => {
       const { boots } = sceneOf(lab(first))
       return held(judgeConditions(sceneOf(lab(spec), {}, { boots }), [], {}).findings)
@@ -250,15 +250,15 @@ describe('a stopped guest that is to start with its node', () => {
   })
 })
 
-describe('what others judge', () => {
-  it('is left to them', () => {
+describe('alerts from other components', () => {
+  it('fence and reboot alerts are left unchanged if no data about them is passed in', () => {
     const opened = [open('PveFenceCountdown', 'home/pve1'), open('PveNodeRebooted', 'home/pve1')]
     expect(findingsIn({}, opened)).toEqual([])
   })
 })
 
 describe('a reboot', () => {
-  it('that follows another is reported again', () => {
+  it('a second unexpected reboot is reported again', () => {
     const key = 'PveNodeRebooted/home/pve1'
     const clues = { reboots: { pve1: { at: ago(60), verdict: verdict('panic') } } }
     const opened = [open('PveNodeRebooted', 'home/pve1')]
@@ -278,7 +278,7 @@ describe('for any state', () => {
   })
   const specs = fc.tuple(spec, spec, spec).map(([a, b, c]) => ({ pve1: a, pve2: b, pve3: c }))
 
-  it('an alert is never both on and over, and sentences are the same from one moment to the next', () => {
+  it('an alert is never both true and resolved, and its description does not change with time alone', () => {
     fc.assert(
       fc.property(specs, fc.subarray(Object.keys(CLUSTER_ALERTS)), (each, opened) => {
         const opens = opened.flatMap((name) => [

@@ -16,27 +16,27 @@ const RULES: readonly Rule[] = [
   ...upkeepRules,
 ]
 
-/** One alert as it stands: what an `observed` input says. */
+/** The current status of one alert, in the form of an `observed` input. */
 export type Finding = {
   readonly name: ClusterAlert
-  /** `CLUSTER`, or `CLUSTER/` and what of it. */
+  /** The subject, as `CLUSTER` or `CLUSTER/NAME`. */
   readonly subject: string
   readonly holds: boolean
   readonly sentence: string
   readonly labels?: Held['labels']
 }
 
-/** An alert that was said to hold and not yet to be over. */
+/** An alert that has been raised and not yet cleared. */
 export type OpenAlert = { readonly name: string; readonly subject: string; readonly firing: boolean }
 
-/** Of what is reported again each time: by alert and subject the event that it came from. */
+/** The ID of the latest occurrence, by alert and subject, for alerts that are reported again on each occurrence. */
 export type Episodes = Readonly<Record<string, string>>
 
 export type Findings = { readonly findings: readonly Finding[]; readonly episodes: Episodes }
 
 /**
- * What holds now, and what of `open` does so no longer. Whatever cannot be determined for lack of fresh data is in neither:
- * it stays as it was.
+ * Returns the conditions that are true now, and the `open` alerts whose conditions are known to be false. Alerts that
+ * cannot be evaluated for lack of fresh data are omitted and so stay unchanged.
  */
 export function judgeConditions(scene: Scene, open: readonly OpenAlert[], episodes: Episodes = {}): Findings {
   const { cluster } = scene.model
@@ -63,7 +63,7 @@ export function judgeConditions(scene: Scene, open: readonly OpenAlert[], episod
   return { findings, episodes: current }
 }
 
-/** What a shutdown in order brings with it, and the way back. */
+/** The alerts that an orderly shutdown during a power failure, and the restart after it, would trigger. */
 const BY_POWER_FAILURE: ReadonlySet<ClusterAlert> = new Set([
   'PveNodeOffline',
   'PveQuorumLost',
@@ -92,7 +92,7 @@ function findingsOf(
 ): Finding[] {
   const { name } = rule
   if (held.rests !== undefined) {
-    // What fires goes on: it was no noise. What only waits to fire begins again.
+    // Suppression leaves a firing alert alone, because its cause was real. A pending alert is reset.
     return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.rests }]
   }
   const holds: Finding = {

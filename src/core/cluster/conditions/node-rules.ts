@@ -4,7 +4,7 @@ import { SHUT_DOWN_MS } from '../clean-stops.ts'
 import type { NodeModel } from '../model-types.ts'
 import { byBelievedView, type Held, type Rule, type Scene } from './rule.ts'
 
-/** A node that was rebooted on purpose is given so long before its absence is an alert. */
+/** A node that was rebooted on purpose has this long to come back before an alert fires. */
 const REBOOT_MS = 600_000
 
 const nodeOffline: Rule = {
@@ -41,7 +41,7 @@ export function awayOnPurpose({ name, inMaintenance }: NodeModel, { model, stops
   return isReboot ? `${name} is being rebooted.` : `${name} was shut down cleanly.`
 }
 
-/** HA names a service by its number; this way the alert is about the guest. */
+/** Converts an HA service ID such as `vm:100` to a guest ID, so that the alert is about the guest. */
 function guestOf(sid: string): string {
   const [, kind, vmid] = /^(vm|ct):(\d+)$/.exec(sid) ?? []
   return vmid === undefined ? sid : `${kind === 'ct' ? 'lxc' : 'qemu'}/${vmid}`
@@ -78,7 +78,7 @@ const haFence: Rule = {
   over: (node) => `HA is no longer fencing ${node}.`,
 }
 
-/** From the first sign until the reset pass two minutes at most. */
+/** The reset follows within two minutes of the first warning. */
 const COUNTDOWN_MS = 150_000
 
 const fenceCountdown: Rule = {
@@ -87,14 +87,14 @@ const fenceCountdown: Rule = {
     Object.entries(clues.fences ?? {})
       .filter(([, { at }]) => elapsedMs(at, model.at) <= COUNTDOWN_MS)
       .map(([subject, { sentence }]) => ({ subject, sentence })),
-  // Where nobody passes it in somebody else says how it stands.
+  // If the caller provides no fence data, another component reports this alert.
   isKnown: ({ clues }) => clues.fences !== undefined,
   over: (node) => `The fence countdown on ${node} is over: the node recovered or was reset.`,
 }
 
-/** How long a reboot is news. */
+/** How long the alert about a reboot keeps firing. */
 const NEWS_MS = 3_600_000
-/** Nobody is alarmed by what somebody wanted. */
+/** Intentional reboots trigger no alert. */
 const WANTED = new Set(['clean-reboot', 'clean-shutdown', 'update', 'own-cycle'])
 
 const nodeRebooted: Rule = {
@@ -107,13 +107,13 @@ const nodeRebooted: Rule = {
         sentence: rebooted(node, verdict),
         episode: String(at.wallMs),
       })),
-  // Right after a start of the watchdog nothing is known yet of what was judged before it.
+  // Right after the watchdog starts, earlier reboots are not known yet.
   isKnown: ({ clues, model }, node) =>
     clues.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
   over: (node) => `The unexpected reboot of ${node} is no longer recent.`,
 }
 
-/** A verdict's sentence begins with the node's name, and says itself when it is not certain. */
+/** The verdict's sentence starts with the node name, which is removed here, and already states any uncertainty. */
 function rebooted(node: string, { sentence }: RebootVerdict): string {
   const cause = sentence.replace(`${node}: `, '')
   return `${node} rebooted unexpectedly. ${cause} For details, run proxmox-watchdog why ${node}.`

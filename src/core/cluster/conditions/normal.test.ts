@@ -8,7 +8,7 @@ import { judgeConditions } from './judge.ts'
 const booted = (uptimeS: number) => ({ view: { own: read(nodeStatus({ uptimeS })) } })
 const everywhere = (each: object) => ({ pve1: each, pve2: each, pve3: each })
 
-describe('what is normal alarms nobody', () => {
+describe('normal operation', () => {
   const uncovered = (jobs: Backups['jobs']): LabSpec['view'] => ({
     backups: read({ jobs, notBackedUp: ['qemu/100', 'lxc/100'].map((id) => ({ id, vmid: 100, name: 'g100' })) }),
   })
@@ -19,14 +19,14 @@ describe('what is normal alarms nobody', () => {
     ['a container that is a template', { template: true, type: 'lxc' as const }, [some]],
     ['a guest that a job for all leaves out by name', {}, [{ id: 'a', enabled: true, exclude: [100] }]],
     ['a guest of which nobody is to be notified', { tags: ['no-alert'] }, [some]],
-  ])('%s is in no backup job', (_, more, jobs) => {
+  ])('no alert fires if %s is in no backup job', (_, more, jobs) => {
     const spec = { guests: [guest(100, 'pve1', more)], view: uncovered(jobs) ?? {} }
     expect(held(findingsIn(spec))).toEqual([])
-    // Metrics and rules go by the same word.
+    // The metrics use the same value as the rules.
     expect(sceneOf(lab(spec)).model.guests[0]?.backedUp).toBeUndefined()
   })
 
-  it('a guest that a disabled job leaves out is missed all the same', () => {
+  it('a guest that is excluded only by a disabled job is still reported as not backed up', () => {
     const jobs = [some, { id: 'b', enabled: false, exclude: [100] }]
     expect(held(findingsIn({ guests: [guest(100, 'pve1')], view: uncovered(jobs) ?? {} }))).toEqual([
       'PveGuestNotBackedUp home/qemu/100',
@@ -46,17 +46,17 @@ describe('what is normal alarms nobody', () => {
       },
       'PveStorageInactive home/nfs',
     ],
-  ])('a storage %s comes up later than its node, and is reported when it does not', (_, spec, name) => {
+  ])('a storage %s may come up after its node, and is reported if it does not', (_, spec, name) => {
     expect(held(findingsIn({ ...spec, specs: everywhere(booted(500)) }))).toEqual([])
     expect(held(findingsIn({ ...spec, specs: everywhere(booted(601)) }))).toEqual([name])
   })
 
-  it('a shared storage that is gone everywhere is reported though one node has just booted', () => {
+  it('a shared storage that is down everywhere is reported even if one node has just booted', () => {
     const storages = ['pve1', 'pve2'].map((node) => storage(node, 'nfs', { status: 'inactive', shared: true }))
     expect(held(findingsIn({ storages, specs: { pve1: booted(60) } }))).toEqual(['PveStorageInactive home/nfs'])
   })
 
-  it('a node that has just booted looks for the others before it has lost them', () => {
+  it('a node that has just booted gets time to find the others before quorum counts as lost', () => {
     const joining = { ...cutOff3, pve3: { ...cutOff3.pve3, ...booted(120) } }
     expect(held(findingsIn({ specs: joining }))).not.toContain('PveQuorumLost home/pve3')
     expect(held(findingsIn({ specs: joining }))).not.toContain('PveViewsDisagree home')
@@ -64,7 +64,7 @@ describe('what is normal alarms nobody', () => {
     expect(held(findingsIn({ specs: alone }))).toContain('PveQuorumLost home/pve3')
   })
 
-  it('a replication that failed while its target was rebooted is reported when the next try fails, too', () => {
+  it('a replication that failed during a reboot of its target is reported only if the retry fails too', () => {
     const failing = (lastTryS: number) => ({
       replication: [job('100-0', 'pve1', { failures: 2, error: 'no route', lastTryS })],
       specs: { pve2: booted(400) },
@@ -73,7 +73,7 @@ describe('what is normal alarms nobody', () => {
     expect(held(findingsIn(failing(NOW_S - 300)))).toEqual(['PveReplicationFailed home/100-0'])
   })
 
-  it('a reboot that somebody wanted costs a vote for a moment, and one that nobody wanted is reported', () => {
+  it('the vote lost to an intentional reboot is not reported, but one lost to a crash is', () => {
     const without3 = { sees: ['pve1', 'pve2'] }
     const dead3 = { pve1: without3, pve2: without3, pve3: { noReply: true } }
     const going = sceneOf(lab({ tasks: [task('stopall', 'pve3')], configs: { 'qemu/100': config() } }))

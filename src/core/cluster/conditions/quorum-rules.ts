@@ -8,7 +8,7 @@ import { byBelievedView, type Held, type Rule, type Scene } from './rule.ts'
 
 const CLUSTER = ''
 
-/** Of the cluster as a whole where no node has quorum, else of each node that has not. */
+/** Fires for the whole cluster if no node has quorum, and otherwise for each node without quorum. */
 const quorumLost: Rule = {
   name: 'PveQuorumLost',
   holding({ model }) {
@@ -38,7 +38,7 @@ const quorumLost: Rule = {
     subject === CLUSTER ? 'The cluster has quorum again.' : `${subject} has quorum again, or is offline.`,
 }
 
-/** Its API answers before corosync has found the others. */
+/** After a boot, the API of a node responds before corosync has found the other nodes. */
 const JOINING_S = 180
 
 function hasJustBooted({ nodes }: ClusterModel, node: string): boolean {
@@ -57,7 +57,7 @@ function fate({ nodes }: ClusterModel, node: string): string {
     : 'The others have quorum. If HA is active on it, its watchdog resets it.'
 }
 
-/** A node that is away and says nothing itself is the matter of another alert. */
+/** Reports whether a node is offline and not responding, which another alert covers. */
 function isAway({ nodes, agreement }: ClusterModel, node: string): boolean {
   const standing = agreement.views[node]?.standing
   return nodes.find(({ name }) => name === node)?.online !== true && standing !== 'no-quorum'
@@ -68,7 +68,7 @@ const marginZero: Rule = {
   holding(scene) {
     const { nodes } = scene.model
     const margin = reportedMargin(scene.model)
-    // A single node has nothing to lose but itself, and two alone never have more: that is no news, and `audit` says it.
+    // A single node or a two-node cluster without a QDevice never has a margin. The audit reports that instead.
     if (margin === undefined || nodes.length < 2 || margin.survivesFailures > 0 || isAllOfTwo(margin, nodes)) return []
     const away = nodes.filter(({ online }) => online === false)
     const votes = `it has ${margin.presentVotes} of ${margin.expectedVotes} votes and needs ${margin.neededVotes}`
@@ -76,7 +76,7 @@ const marginZero: Rule = {
       {
         subject: CLUSTER,
         sentence: `Cluster ${scene.model.cluster} loses quorum if one more node fails: ${votes}.`,
-        // Who reboots a node after the other knows it.
+        // An operator who reboots the nodes one by one already knows about the reduced margin.
         rests: away.length === 0 ? qdeviceAwayOnPurpose(scene) : allOnPurpose(away, scene),
       },
     ]
@@ -116,7 +116,7 @@ const qdeviceDown: Rule = {
   over: () => 'The QDevice is connected again, or is no longer configured.',
 }
 
-/** A node stops corosync-qdevice as soon as it begins to shut down, and connects it only some time after its boot. */
+/** A node stops corosync-qdevice early in its shutdown, and reconnects only some time after it boots. */
 function qdeviceAwayOnPurpose({ model, stops, clues }: Scene): string | undefined {
   if (model.qdevice?.value.state !== 'failed') return undefined
   const { node, value } = model.qdevice
@@ -125,7 +125,7 @@ function qdeviceAwayOnPurpose({ model, stops, clues }: Scene): string | undefine
   return stops[node] !== undefined || isInHands ? `${node} is being shut down or worked on.` : undefined
 }
 
-/** Without the time of its last poll, which always changes. */
+/** Strips the time of the last poll from the QDevice status, because it changes constantly. */
 function firstWords(words: string): string {
   return words.split(',')[0] ?? words
 }
@@ -169,7 +169,7 @@ const viewsDisagree: Rule = {
   over: () => 'The nodes agree on the state of the cluster again.',
 }
 
-/** Since the start some node has answered, or one could not be asked: before that nothing is known. */
+/** Reports whether any poll has succeeded or failed since startup. Nothing is known before that. */
 function isAsked({ agreement, unreached }: ClusterModel): boolean {
   return Object.keys(agreement.views).length + Object.keys(unreached).length > 0
 }
@@ -207,7 +207,7 @@ const viewStale: Rule = {
       : `${subject} reports its status again, or is offline.`,
 }
 
-/** It has an endpoint, and that says nothing. A node without one is not asked. */
+/** Reports whether a node has an endpoint that is not responding. Nodes without an endpoint are not polled. */
 function isNotResponding(node: NodeModel, model: ClusterModel): boolean {
   if (node.standing === 'fresh' || node.standing === 'no-quorum') return false
   return node.asked || endpointOf(node, model) !== undefined
@@ -218,7 +218,7 @@ function whyNotResponding(node: NodeModel, model: ClusterModel): string {
   return why === undefined ? '.' : `: ${why.sentence}`
 }
 
-/** One that never answered is known by its address alone. */
+/** Finds a node's endpoint by address, because an endpoint that never responded has no known node name. */
 function endpointOf({ name, ip }: NodeModel, { unreached }: ClusterModel): string | undefined {
   return Object.keys(unreached).find((endpoint) => {
     const host = /^(?:\w+:\/\/)?\[?([^\]/]+?)\]?(?::\d+)?(?:\/|$)/.exec(endpoint)?.[1]

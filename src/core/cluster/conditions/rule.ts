@@ -6,19 +6,19 @@ import type { BootMemory } from '../boots.ts'
 import type { StopSigns } from '../clean-stops.ts'
 import type { ClusterModel, GuestModel } from '../model-types.ts'
 
-/** What other parts know of the same cluster, by node. Whatever is not there says nothing. */
+/** Information about the cluster from other components. A missing field means that nothing is known. */
 export type Clues = {
-  /** By its living journal a node is about to be reset. */
+  /** The nodes that are about to be reset, according to their live journals. */
   readonly fences?: Readonly<Record<string, { readonly at: At; readonly sentence: string }>>
-  /** The last reboot of each node, once it was classified. */
+  /** The last classified reboot of each node. */
   readonly reboots?: Readonly<Record<string, { readonly at: At; readonly verdict: RebootVerdict }>>
-  /** Nodes that somebody has in hand: maintenance or an update of ours. */
+  /** The nodes that are in maintenance or are being updated by the watchdog. */
   readonly inHands?: readonly string[]
-  /** The plan for power failures is at work in the cluster: what it causes is reported by itself. */
+  /** This is set while the power failure plan is running in the cluster. The plan reports its own effects. */
   readonly powerFailure?: string
 }
 
-/** Everything that a condition may look at. */
+/** All inputs that a rule may use. */
 export type Scene = {
   readonly model: ClusterModel
   readonly boots: BootMemory
@@ -26,33 +26,33 @@ export type Scene = {
   readonly clues: Clues
 }
 
-/** Something that holds now, of one subject within the cluster; empty for the cluster itself. */
+/** A condition that is currently true for one subject. The subject is empty for the cluster itself. */
 export type Held = {
   readonly subject: string
-  /** For people. It changes only when what it says does: no ages. */
+  /** The description for users. It must not contain ages, so that it changes only when the facts do. */
   readonly sentence: string
-  /** Labels that the subject does not imply. */
+  /** Additional labels that cannot be derived from the subject. */
   readonly labels?: Labels
-  /** Why it is not an alert for now, such as a backup in progress: what fires goes on, and nothing begins. */
+  /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
   readonly rests?: string
-  /** What is reported again each time although it never ceased: the event that it comes from. */
+  /** Identifies the occurrence. A new value makes the alert fire again even if it never resolved. */
   readonly episode?: string
 }
 
-/** One alert as a level: what holds, and of what else it is known that it does not. */
+/** A level-triggered rule that evaluates one alert for all subjects. */
 export type Rule = {
   readonly name: ClusterAlert
   holding(scene: Scene): readonly Held[]
   /**
-   * Whether a subject that is not among those is known not to hold. Where what it depends on could not be read lately
-   * the answer is no, and nothing is said.
+   * Reports whether there is fresh data to show that the condition is false for a subject that `holding` did not
+   * return. If there is none, the alert stays unchanged.
    */
   isKnown(scene: Scene, subject: string): boolean
-  /** How it ended. */
+  /** Describes how the alert ended. */
   over(subject: string): string
 }
 
-/** For what the believed view reports. */
+/** The `isKnown` function for rules that depend only on the trusted view. */
 export function byBelievedView({ model }: Scene): boolean {
   return model.trusted
 }
@@ -61,7 +61,9 @@ export function guestWith({ guests }: ClusterModel, id: string): GuestModel | un
   return guests.find((guest) => guest.id === id)
 }
 
-/** The rows are about now, by a node with quorum: a guest that is not in them is gone. */
+/**
+ * Reports whether the guest list is current and from a quorate node, so that an unlisted guest must have been removed.
+ */
 export function knowsGuests({ model }: Scene): boolean {
   return model.trusted && model.sections.resources?.fresh === true
 }

@@ -2,18 +2,18 @@ const MINUTE_S = 60
 const HOUR_S = 3600
 const DAY_S = 24 * HOUR_S
 
-/** What a replication job has where nothing is set. */
+/** The default schedule of a replication job. */
 const USUAL = '*/15'
 
 /**
- * About how many seconds lie between two runs of a schedule in Proxmox' calendar events, at most: to decide what is
- * overdue. What is not understood counts as daily.
+ * Estimates the longest gap in seconds between two runs of a Proxmox calendar event, to decide when a job is overdue.
+ * Unrecognized schedules count as daily.
  */
 export function intervalS(schedule = USUAL): number {
   const words = schedule.trim().toLowerCase()
   const named = NAMED[words]
   if (named !== undefined) return named
-  // Only some days of the week: up to a week passes.
+  // A schedule that names weekdays can have a gap of up to a week.
   if (/\b(?:mon|tue|wed|thu|fri|sat|sun)/.test(words)) return 7 * DAY_S
   const minutes = /^(?:\*:)?(?:\d+)?[*]?\/(\d+)$/.exec(words)?.[1]
   if (minutes !== undefined) return Number(minutes) * MINUTE_S

@@ -3,7 +3,7 @@ import type { Held, Rule, Scene } from './rule.ts'
 
 const FULL_RATIO = 0.9
 
-/** One that is shared has one subject for all nodes: it is one store. */
+/** Returns the alert subject for a storage. A shared storage has one subject for all nodes. */
 function subjectOf({ storage, node, shared }: StorageModel): string {
   return shared ? storage : `${node}/${storage}`
 }
@@ -54,10 +54,10 @@ const storageInactive: Rule = {
   over: (storage) => `${storage} is active, or no longer enabled.`,
 }
 
-/** A server of files, or a pool that is imported late, may come up after the node: so long that is no trouble. */
+/** A file server or a slowly imported pool may come up after the node, and is given this long to do so. */
 const COMES_UP_S = 600
 
-/** Of a node that is in maintenance, goes down or has just booted nobody expects its storages. */
+/** Explains why a storage is expected to be inactive: its node is in maintenance, shutting down or booting. */
 function resting(
   { node, shared }: StorageModel,
   those: readonly StorageModel[],
@@ -73,7 +73,7 @@ function resting(
     : undefined
 }
 
-/** Reported lately by some node, or listed by none any more. */
+/** Reports whether some node recently reported the state of a storage, or no node lists it any more. */
 function isReported(model: ClusterModel, subject: string): boolean {
   if (!model.trusted || model.sections.resources?.fresh !== true) return false
   const those = ofSubject(model, subject)

@@ -3,7 +3,7 @@ import type { ClusterModel, NodeModel } from '../model-types.ts'
 import type { ApiFailure } from '../types.ts'
 import type { Held, Rule } from './rule.ts'
 
-/** Of each node what `say` says; nothing where it is not known. */
+/** Returns a condition for each node for which `say` returns a sentence. */
 function ofNodes(nodes: readonly NodeModel[], say: (node: NodeModel) => string | undefined): Held[] {
   return nodes.flatMap((node) => {
     const sentence = say(node)
@@ -13,7 +13,7 @@ function ofNodes(nodes: readonly NodeModel[], say: (node: NodeModel) => string |
 
 const nodeOf = ({ nodes }: ClusterModel, name: string) => nodes.find((node) => node.name === name)
 
-/** What the node reported about this lately; a node that is not in the cluster any more is known, too. */
+/** The state is known if the node recently reported the field, or has been removed from the cluster. */
 function knows(field: 'updates' | 'certificates'): Rule['isKnown'] {
   return ({ model }, subject) => {
     const node = nodeOf(model, subject)
@@ -47,7 +47,7 @@ const updatesPending: Rule = {
   over: (node) => `${node} has no pending updates.`,
 }
 
-/** Clocks are reported in whole seconds, and calls take a while. */
+/** The tolerated clock skew. Clocks are reported in whole seconds, and requests take time. */
 const SKEW_S = 3
 
 const timeSkew: Rule = {
@@ -55,7 +55,7 @@ const timeSkew: Rule = {
   holding({ model }) {
     const reported = model.nodes.filter(({ clockOffsetS }) => clockOffsetS !== undefined)
     if (reported.length < 2) return []
-    // Our own clock has a voice, too: between two nodes it decides.
+    // The watchdog's own clock (offset 0) is included, and breaks the tie between two nodes.
     const middle = median([0, ...reported.map(({ clockOffsetS = 0 }) => clockOffsetS)])
     return ofNodes(reported, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
@@ -77,7 +77,7 @@ export function median(numbers: readonly number[]): number {
   return ((sorted[middle - 1] ?? 0) + (sorted[middle] ?? 0)) / 2
 }
 
-/** Proxmox renews its own when less than two weeks are left, once a day. */
+/** Proxmox checks daily and renews its own certificates when less than two weeks are left. */
 const EXPIRING_S = 12 * 86_400
 
 const certificateExpiring: Rule = {
@@ -98,7 +98,7 @@ const certificateExpiring: Rule = {
   over: (node) => `The certificates of ${node} are no longer about to expire.`,
 }
 
-/** What does not pass by itself: somebody has to change something. */
+/** The API failures that persist until an operator fixes them. */
 const OURS: ReadonlySet<ApiFailure> = new Set([
   'unauthorized',
   'forbidden',
@@ -130,7 +130,7 @@ const apiUnreadable: Rule = {
   isKnown({ model }, subject) {
     const node = nodeOf(model, subject)
     if (node === undefined) return model.unreached[subject] === undefined
-    // One that cannot be reached refuses nothing, and permits nothing.
+    // If the node is unreachable, it is unknown whether it would deny access.
     return node.standing === 'fresh' || node.standing === 'no-quorum'
   },
   over: (subject) => `The API of ${subject} can be read again.`,

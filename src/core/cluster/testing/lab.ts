@@ -14,7 +14,7 @@ import type {
   Task,
 } from '../types.ts'
 
-/** Now, in every test of the cluster. */
+/** The current time in all cluster tests. */
 export const NOW: At = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
 export const NOW_S = NOW.wallMs / 1000
 
@@ -26,14 +26,14 @@ export function read<T>(value: T, ageS = 5, now = NOW): Read<T> {
   return { at: ago(ageS, now), value }
 }
 
-/** What one node is like, where it differs from a healthy one. */
+/** Describes how a node differs from a healthy one. */
 export type NodeSpec = {
-  /** Whom it sees as members. */
+  /** The nodes that this node sees as members. */
   readonly sees?: readonly string[]
   readonly quorate?: boolean
   readonly ageS?: number
   readonly configVersion?: number
-  /** It has no endpoint that answered. */
+  /** If true, no endpoint of the node has responded. */
   readonly noReply?: boolean
   readonly view?: Partial<NodeView>
 }
@@ -47,12 +47,12 @@ export type LabSpec = {
   readonly storages?: readonly StorageRow[]
   readonly ha?: Partial<HaStatus>
   readonly replication?: readonly Replication[]
-  /** In every view, in place of what is there. */
+  /** Fields that override those of every view. */
   readonly view?: Partial<NodeView>
   readonly now?: At
 }
 
-/** The views of a cluster of three that is healthy, but for what `spec` says. */
+/** Builds the views of a healthy three-node cluster, modified by `spec`. */
 export function lab(spec: LabSpec = {}): ClusterViews {
   const { nodes = ['pve1', 'pve2', 'pve3'], specs = {} } = spec
   const views = nodes.filter((node) => specs[node]?.noReply !== true).map((node) => viewOf(node, nodes, spec))
@@ -177,7 +177,7 @@ export function storage(node: string, name: string, more: Partial<StorageRow> = 
 }
 
 let serial = 0
-/** A task that runs, unless `more` ends it. `user` as at the end of its UPID. */
+/** Builds a task, which is running unless `more` sets an end. `by` is the user at the end of the UPID. */
 export function task(type: string, node: string, id = '', more: Partial<Task> & { readonly by?: string } = {}): Task {
   serial += 1
   const { by = 'root@pam', ...rest } = more

@@ -15,7 +15,7 @@ export function findingsIn(spec: LabSpec, open: readonly OpenAlert[] = [], clues
   return judgeConditions(sceneOf(lab(spec), clues), open, episodes).findings
 }
 
-/** `NAME SUBJECT` of what holds. */
+/** Returns `NAME SUBJECT` for each condition that is true. */
 export function held(findings: readonly Finding[]): string[] {
   return findings.filter(({ holds }) => holds).map(({ name, subject }) => `${name} ${subject}`)
 }
