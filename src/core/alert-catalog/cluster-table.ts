@@ -12,7 +12,7 @@ export const CLUSTER_ALERTS = {
     about: 'node',
     kind: 'observed',
     means:
-      'The quorate nodes report that a node is offline. One that is rebooted on purpose has ten minutes, one that was shut down an hour.',
+      'The quorate nodes report that a node is offline. The alert waits ten minutes after an intentional reboot, and an hour after a clean shutdown.',
     forMs: MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -20,7 +20,7 @@ export const CLUSTER_ALERTS = {
     severity: 'critical',
     about: 'node',
     kind: 'observed',
-    means: 'A node, or the whole cluster, has lost quorum: with HA active it will be reset by its watchdog.',
+    means: 'A node, or the whole cluster, has lost quorum: nodes with active HA will be reset by their watchdogs.',
     forMs: 15 * SECOND,
     keepFiringMs: MINUTE,
   },
@@ -36,7 +36,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'cluster',
     kind: 'observed',
-    means: 'The QDevice is not voting. The cluster still says that it is quorate, with a smaller margin.',
+    means: 'The QDevice is not voting. The cluster still has quorum, but survives fewer failures.',
     forMs: MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -44,7 +44,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'cluster',
     kind: 'observed',
-    means: 'Votes have been missing for a quarter of an hour: of nodes that are away, or of the QDevice.',
+    means: 'The votes of offline nodes or of the QDevice have been missing for 15 minutes.',
     forMs: 15 * MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -94,7 +94,7 @@ export const CLUSTER_ALERTS = {
     about: 'guest',
     kind: 'observed',
     means:
-      'A guest is in no backup job that is enabled, or there is no such job at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt.',
+      'A guest is not in any enabled backup job, or no job is enabled at all. Templates, guests that a job leaves out by name and those tagged `no-alert` are exempt.',
     forMs: HOUR,
     keepFiringMs: 0,
   },
@@ -119,7 +119,7 @@ export const CLUSTER_ALERTS = {
     about: 'guest',
     kind: 'observed',
     means:
-      'A guest that is meant to run, by onboot or by HA, is stopped. Tags `no-alert` and `maintenance` silence it.',
+      'A guest is stopped although onboot or HA should keep it running. The tags `no-alert` and `maintenance` silence it.',
     forMs: 3 * MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -175,7 +175,7 @@ export const CLUSTER_ALERTS = {
     severity: 'critical',
     about: 'node',
     kind: 'observed',
-    means: 'A node has rebooted unexpectedly. The alert says why, and ends by itself.',
+    means: 'A node has rebooted unexpectedly. The alert gives the cause, and resolves after an hour.',
     forMs: 0,
     keepFiringMs: 0,
     everyTime: true,
@@ -192,7 +192,7 @@ export const CLUSTER_ALERTS = {
     severity: 'info',
     about: 'node',
     kind: 'observed',
-    means: 'Packages of a node can be updated.',
+    means: 'Package updates are available for a node.',
     forMs: HOUR,
     keepFiringMs: 0,
   },
@@ -216,7 +216,7 @@ export const CLUSTER_ALERTS = {
     severity: 'warning',
     about: 'node',
     kind: 'observed',
-    means: 'A node rejects the API token or denies access to some data, or something else answers in its place.',
+    means: 'A node rejects the API token or denies access to some data, or another server responds at its address.',
     forMs: 2 * MINUTE,
     keepFiringMs: MINUTE,
   },
@@ -228,7 +228,7 @@ export type ClusterAlert = keyof typeof CLUSTER_ALERTS
 const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; cluster: string }) => string> = {
   PveNodeOffline: (_what, { name, cluster }) => `${name || 'A node'} is offline in cluster ${cluster}`,
   PveQuorumLost: (what) => `${what} has lost quorum`,
-  PveMarginZero: (what) => `${what} cannot lose another vote`,
+  PveMarginZero: (what) => `${what} will lose quorum if one more vote is lost`,
   PveQDeviceDown: (what) => `The QDevice of ${what} is not voting`,
   PveVotesMissing: (what) => `Votes are missing in ${what}`,
   PveViewsDisagree: (what) => `The nodes of ${what} disagree about its state`,
@@ -254,10 +254,19 @@ const SUMMARIES: Record<ClusterAlert, (what: string, parts: { name: string; clus
   PveApiUnreadable: (what) => `The API of ${what} cannot be read in full`,
 }
 
+/**
+ * Returns `web1 (qemu/100)` for the ID `qemu/100` if the alert's description names the guest that way, and otherwise the
+ * ID. The subject and labels cannot hold the name, because renaming a guest would then create a new alert.
+ */
+export function displayNameIn(description: string, id: string): string {
+  const end = description.indexOf(` (${id})`)
+  return end < 0 || !/^(?:qemu|lxc)\//.test(id) ? id : `${description.slice(0, end).split(' ').at(-1)} (${id})`
+}
+
 /** Returns the summary of a cluster alert. `subject` is `CLUSTER` or `CLUSTER/NAME`, such as `home/qemu/100`. */
-export function clusterSummary(alert: ClusterAlert, subject: string): string {
+export function clusterSummary(alert: ClusterAlert, subject: string, description: string): string {
   const [cluster = '', ...rest] = subject.split('/')
-  const name = rest.join('/')
+  const name = displayNameIn(description, rest.join('/'))
   const what = name === '' ? `cluster ${cluster}` : `${name} in cluster ${cluster}`
   const summary = SUMMARIES[alert](what, { name, cluster })
   return name === '' ? summary.replace(/^cluster /, 'Cluster ') : summary

@@ -26,7 +26,7 @@ export function nodeFindings({ cluster, model }: AuditedCluster, facts: NodeFact
       finding(
         'self-fence-active',
         `${node} resets itself when it loses quorum for about a minute: HA is active on it.`,
-        `Before work on its network: proxmox-watchdog node-watchdog disarm ${node} --for 2h.`,
+        `Before you work on its network, run proxmox-watchdog node-watchdog disarm ${node} --for 2h.`,
         about,
       ),
     )
@@ -49,7 +49,7 @@ function heldOpen(facts: NodeFacts, client: boolean | undefined, services: boole
     `watchdog-mux on ${node} holds ${deviceOf(facts)} open, and ${use}.`,
     services
       ? 'Never kill or stop watchdog-mux by hand.'
-      : `If you do not use HA: proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
+      : `If you do not use HA, run proxmox-watchdog node-watchdog disarm ${node} --for-good. Otherwise never kill or stop watchdog-mux.`,
     services ? { ...about, severity: 'info' } : about,
   )
 }

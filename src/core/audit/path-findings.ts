@@ -18,7 +18,7 @@ function placesOf({ cluster, model }: AuditedCluster): ReadonlyMap<string, Place
   const guests = (model?.guests ?? []).flatMap(({ addresses, vmid, name, node }) =>
     addresses.map((address): [string, Place] => [
       bare(address),
-      { cluster, node, words: `guest ${vmid} (${name}) on ${node}` },
+      { cluster, node, words: `guest ${name} (${vmid}) on ${node}` },
     ]),
   )
   const nodes = (model?.nodes ?? []).flatMap(({ ip, name }): [string, Place][] =>

@@ -35,7 +35,7 @@ export function diagnose(facts: WatchdogFacts): Diagnosis {
   if (settings.current.model !== 'i6300esb') {
     return { verdict: 'unknown', sentence: `Only an i6300esb can be checked, not an ${settings.current.model}.` }
   }
-  if (boot === undefined) return { verdict: 'unknown', sentence: `The inside cannot be checked. ${trouble}`.trim() }
+  if (boot === undefined) return { verdict: 'unknown', sentence: `The guest cannot be inspected. ${trouble}`.trim() }
   if (boot.timer === undefined) return { verdict: 'unfed', sentence: whyNoDriver(facts.inspection) }
   return feeding(boot.timer, facts.inspection?.feeders ?? [])
 }

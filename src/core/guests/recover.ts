@@ -53,7 +53,7 @@ export function outsideHold(guest: GuestModel, model: ClusterModel, lock = guest
   if (!model.trusted || guest.running !== true || model.sections.tasks?.fresh !== true) {
     return {
       code: 'cluster-unknown',
-      sentence: 'There is no current view of it and its tasks from a node with quorum.',
+      sentence: 'No node with quorum has recently reported its state and tasks.',
     }
   }
   if (lock !== undefined) return { code: 'locked', sentence: `It is locked (${lock}).` }
@@ -115,7 +115,7 @@ function ownHold({ record, signs }: GuestTrack, { policy, now }: RecoveryScene):
   if (!within(signs.excusedAt, policy.afterMs)) return undefined
   return {
     code: 'settling',
-    sentence: `What held it up has only just ended: it gets ${spell(policy.afterMs)} to recover.`,
+    sentence: `A possible external cause has just ended, so it gets ${spell(policy.afterMs)} to recover.`,
   }
 }
 
@@ -144,7 +144,10 @@ export function siteHold(state: State, target: Target, now: At): Hold | undefine
     return { code: 'has-power-device', sentence: `It is recovered as host ${own}, by its power device.` }
   }
   if (roundOf(state).referencesAnswer === false) {
-    return { code: 'self-isolated', sentence: 'No reference answers: the problem may be the watchdog’s own network.' }
+    return {
+      code: 'self-isolated',
+      sentence: 'No reference target answers: the problem may be the watchdog’s own network.',
+    }
   }
   return hold
 }

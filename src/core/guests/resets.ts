@@ -158,8 +158,8 @@ const OUTCOMES: Readonly<Record<WatchdogAction, string>> = {
   poweroff: 'was powered off by its watchdog',
   pause: 'was paused by its watchdog',
   shutdown: 'was asked to shut down by its watchdog',
-  debug: 'let its watchdog expire, which is set to do nothing',
-  none: 'let its watchdog expire, which is set to do nothing',
+  debug: 'stopped feeding its watchdog, which is set to take no action',
+  none: 'stopped feeding its watchdog, which is set to take no action',
 }
 
 const EVIDENCE: Readonly<Record<Witness, string>> = {

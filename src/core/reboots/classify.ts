@@ -31,7 +31,7 @@ export function classifyReboot(given: RebootEvidence): RebootVerdict {
   const best = findings.find(({ confidence }) => confidence === 'certain') ?? findings[0]
   const own = evidence.also.ownCycle
   if (own !== undefined) {
-    const line: ProofLine = { source: 'watchdog', text: `${own.operation}: ${own.reason}` }
+    const line: ProofLine = { source: 'watchdog', text: `${own.reason} (operation ${own.operation})` }
     const finding: Finding = { cause: 'own-cycle', confidence: 'certain', lines: [line, ...(best?.lines ?? [])] }
     return verdict(evidence, finding, best === undefined || isOfPower(best) ? {} : { before: best.cause })
   }

@@ -37,7 +37,7 @@ export function corroborated({ also, previous, copy }: RebootEvidence): Finding 
   if (also.controller !== undefined) return finding('hard-reset', 'certain', also.controller)
   const together = also.diedTogether ?? []
   if (together.length === 0) return undefined
-  return finding('power-loss', 'probable', `Went down within the same 30 s: ${together.join(', ')}.`)
+  return finding('power-loss', 'probable', `These hosts went down within the same 30 s: ${together.join(', ')}.`)
 }
 
 /**

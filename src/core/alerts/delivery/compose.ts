@@ -128,7 +128,7 @@ export function lateSentence(
 
 const CANARY_TITLES = {
   drill: 'Drill: testing alert delivery; no action is needed',
-  test: 'Test message: somebody is testing this channel',
+  test: 'Test message: no action is needed',
 } as const
 
 /** Builds a drill or test message, which contains no alerts. `id` must be unique and alphanumeric. */

@@ -60,7 +60,8 @@ function forgetProcess(sight: Sight): void {
     if (name === 'WatchdogConfigurationRefused' || name === 'WatchdogHttpUnavailable') lower(sight, name, '', '')
     // If `pair` was removed from the configuration, nothing else would ever resolve these alerts.
     const ofPair = PAIR_ALERTS.find((each) => each === name)
-    if (ofPair !== undefined) lower(sight, ofPair, subject, 'It has not come back since the watchdog was restarted.')
+    if (ofPair !== undefined)
+      lower(sight, ofPair, subject, 'The problem has not recurred since the watchdog was restarted.')
   }
 }
 

@@ -21,7 +21,7 @@ export type Condition = {
   isTouched(before: State, after: State, subject: string): boolean
   judge(sight: Sight, subject: string, record: AlertRecord | undefined): Judgement
   /** Returns the one-line summary, which stays the same until the alert resolves. */
-  summary(sight: Sight, subject: string): string
+  summary(sight: Sight, subject: string, record: AlertRecord): string
   /** Describes why the alert fires and what is being done about it. */
   why(sight: Sight, subject: string, record: AlertRecord): string
   /** Describes how the alert ended. */

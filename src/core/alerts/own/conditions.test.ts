@@ -57,13 +57,13 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => feedUnmatched(rig, { pve2: 'Set hosts[].node.' }),
     why: 'Set hosts[].node. Until then it is not power-cycled automatically.',
     end: (rig) => feedUnmatched(rig, {}),
-    over: 'pve2 is now matched to its node, or is known not to be a node.',
+    over: 'pve2 is no longer treated as a possible Proxmox node.',
   },
   {
     name: 'ProxmoxHostWedged',
     labels: host,
     begin: (rig) => rig.host('pve2', { verdict: 'wedged' }),
-    why: 'Its kernel answers, its userland does not',
+    why: 'Its kernel responds, but its services do not',
     end: (rig) => rig.host('pve2', { verdict: 'down', failures: 3 }),
     over: 'pve2 is down now: its kernel has stopped responding too.',
   },
@@ -118,7 +118,7 @@ const EXAMPLES: readonly Example[] = [
     name: 'ProxmoxMaxPowerCycles',
     labels: host,
     begin: (rig) => rig.record('pve2', { lockout: { at: rig.now, sentence: 'pve2 did not come back.' } }),
-    why: 'pve2 did not come back. Afterwards: proxmox-watchdog lockout clear pve2.',
+    why: 'pve2 did not come back. When the host is fixed, run proxmox-watchdog lockout clear pve2.',
     end: (rig) => rig.record('pve2', { lockout: undefined }),
     over: 'The lockout of pve2 is cleared: it may be power-cycled again.',
   },
@@ -138,7 +138,7 @@ const EXAMPLES: readonly Example[] = [
       rig.host('pve2', { verdict: 'down' })
       return rig.record('pve2', { outage: { ...outage(rig), wouldCycles: 1 } })
     },
-    why: 'pve2 is down, and no guard but dry-run holds it back. Nothing was switched.',
+    why: 'pve2 is down, and only dry-run mode prevents a power cycle. Nothing was switched.',
     end: (rig) => rig.reload({ mode: 'act' }),
     over: 'pve2 would not be power-cycled any more.',
   },
@@ -149,16 +149,16 @@ const EXAMPLES: readonly Example[] = [
       for (const name of ['pve2', 'pve3']) rig.host(name, { verdict: 'down', failures: 3 })
       return round(rig, { storms: { home: rig.now } })
     },
-    why: '2 hosts are not responding (pve2 and pve3), more than 1: a shared cause, such as the network, is likely.',
+    why: '2 hosts are not responding (pve2 and pve3), and the limit is 1. A shared cause, such as the network, is likely',
     end: (rig) => round(rig, { storms: {} }),
-    over: 'The storm in home is over.',
+    over: 'Enough hosts in home are responding again, so power cycles can resume.',
   },
   {
     name: 'OutletMappingSuspect',
     labels: host,
     begin: (rig) =>
       rig.record('pve2', { mappingSuspect: { at: rig.now, sentence: 'pve2 answers although it is off.' } }),
-    why: 'pve2 answers although it is off. pve2 is not power-cycled until it is verified: proxmox-watchdog outlets verify pve2.',
+    why: 'pve2 answers although it is off. pve2 is not power-cycled until you run proxmox-watchdog outlets verify pve2.',
     end: (rig) => rig.record('pve2', { mappingSuspect: undefined }),
     over: 'The outlet of pve2 is trusted again.',
   },
@@ -168,7 +168,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => pin(rig, { aliases: { '0': 'pve1', '1': 'NAS', '3': 'pve2' } }),
     why: 'Outlet strip/1 is called “NAS” on the device but is configured for pve2; outlets count from 0, and “pve2” is strip/3. pve2 is not power-cycled automatically through this outlet',
     end: (rig) => rig.record('pve2', { provenOutlets: ['strip/1'] }),
-    over: 'The outlet of pve2 is proven, or its name and the configuration agree.',
+    over: 'The name of the outlet no longer blocks the recovery of pve2.',
   },
   {
     name: 'OutletMissing',
@@ -218,7 +218,7 @@ const EXAMPLES: readonly Example[] = [
     labels: { device: 'strip' },
     begin: (rig) =>
       rig.device({ reachable: false, troubleTold: true, lastError: { code: 'timeout', sentence: 'No reply.' } }),
-    why: 'No reply. None of its hosts can be recovered meanwhile.',
+    why: 'No reply. Its hosts cannot be power-cycled until this is fixed.',
     end: (rig) => rig.device({ reachable: true, troubleTold: false, lastError: undefined }),
     over: 'strip answers again.',
   },
@@ -227,7 +227,7 @@ const EXAMPLES: readonly Example[] = [
     labels: { device: 'strip' },
     begin: (rig) =>
       rig.device({ reachable: false, lastError: { code: 'credentials-refused', sentence: 'Wrong password.' } }),
-    why: 'Wrong password. None of its hosts can be recovered meanwhile.',
+    why: 'Wrong password. Its hosts cannot be power-cycled until this is fixed.',
     end: (rig) => rig.device({ reachable: true, lastError: undefined }),
     over: 'strip accepts the watchdog’s credentials again.',
   },
@@ -240,9 +240,9 @@ const EXAMPLES: readonly Example[] = [
         troubleTold: true,
         lastError: { code: 'protocol-unsupported', sentence: 'Use the app' },
       }),
-    why: 'Use the app. None of its hosts can be recovered meanwhile.',
+    why: 'Use the app. Its hosts cannot be power-cycled until this is fixed.',
     end: (rig) => rig.device({ reachable: true, troubleTold: false, lastError: undefined }),
-    over: 'strip speaks a supported protocol again.',
+    over: 'strip uses a supported protocol again.',
   },
   {
     name: 'PowerDeviceIdentityMismatch',
@@ -268,7 +268,7 @@ const EXAMPLES: readonly Example[] = [
         draft.putRound({ storeOk: false })
         draft.report('store-unavailable', 'The state cannot be written (full): no space.')
       }),
-    why: 'The state cannot be written (full): no space. No power cycle is started; what is off is turned on.',
+    why: 'The state cannot be written (full): no space. No new power cycle starts, but outlets that are off are still turned back on.',
     end: (rig) => round(rig, { storeOk: true }),
     over: 'The state can be written again.',
   },
@@ -318,7 +318,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => sayOf(rig, 'WatchdogDeadLetters', true, '3 messages have expired.'),
     why: '3 messages have expired.',
     end: (rig) => sayOf(rig, 'WatchdogDeadLetters', false, ''),
-    over: 'No dead letters are left.',
+    over: 'No undelivered messages are left.',
   },
   {
     name: 'WatchdogUplinkDown',

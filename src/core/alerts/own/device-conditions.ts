@@ -32,12 +32,12 @@ export const deviceConditions: Record<OfDevices, Condition> = {
       return now.troubleTold ? 'holds' : 'unsure'
     }),
     summary: (_sight, device) => `The power device ${device} is not responding`,
-    why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
+    why: (sight, device) => `${lastError(sight, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end(sight, device) {
       const now = sight.state.devicesNow[device]
       if (now?.reachable === true) return `${device} answers again.`
       return now?.lastError?.code === UNSUPPORTED
-        ? `${device} answers, but in no supported protocol.`
+        ? `${device} answers, but with an unsupported protocol.`
         : `${device} answers, but refuses the watchdog’s credentials.`
     },
   },
@@ -49,7 +49,7 @@ export const deviceConditions: Record<OfDevices, Condition> = {
       return now.lastError?.code === REFUSED ? 'holds' : 'unsure'
     }),
     summary: (_sight, device) => `The power device ${device} refuses the watchdog’s credentials`,
-    why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
+    why: (sight, device) => `${lastError(sight, device)} Its hosts cannot be power-cycled until this is fixed.`,
     end: (_sight, device) => `${device} accepts the watchdog’s credentials again.`,
   },
   PowerDeviceProtocolUnsupported: {
@@ -59,16 +59,16 @@ export const deviceConditions: Record<OfDevices, Condition> = {
       // Do not fire on the first failure, because a device that is starting up may send invalid responses.
       return now.troubleTold && now.lastError?.code === UNSUPPORTED ? 'holds' : 'unsure'
     }),
-    summary: (_sight, device) => `The power device ${device} speaks no supported protocol`,
-    why: (sight, device) => `${lastError(sight, device)} None of its hosts can be recovered meanwhile.`,
-    end: (_sight, device) => `${device} speaks a supported protocol again.`,
+    summary: (_sight, device) => `The power device ${device} uses an unsupported protocol`,
+    why: (sight, device) => `${lastError(sight, device)} Its hosts cannot be power-cycled until this is fixed.`,
+    end: (_sight, device) => `${device} uses a supported protocol again.`,
   },
   PowerDeviceIdentityMismatch: {
     isTouched: byDevices,
     judge: ofDevice(({ identityOk }) => (identityOk === undefined ? 'unsure' : identityOk ? 'over' : 'holds')),
     summary: (_sight, device) => `${device} is not the power device that was pinned`,
     why: (sight, device) =>
-      `It does not identify itself as ${sight.state.pins[device]?.deviceId ?? 'the pinned one'}: nothing is switched on it. If it was replaced: proxmox-watchdog devices accept ${device}.`,
+      `It does not identify itself as ${sight.state.pins[device]?.deviceId ?? 'the pinned one'}: nothing is switched on it. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
     end: (_sight, device) => `${device} is the pinned device.`,
   },
   OutletCannotRecover: ofFaults(

@@ -57,7 +57,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
       const { now } = seen(sight, host)
       if (now?.verdict === 'wedged') {
         if (now.contradictedSince !== undefined) return `${host} is wedged now: it ${SEEN_ONLY_BY_PEERS}.`
-        return `${host} is wedged now: its kernel answers again, its userland does not.`
+        return `${host} is wedged now: its kernel responds again, but its services do not.`
       }
       return `${host} answers again after ${lasted(sight, record)}${cyclesNote(sight.state, host)}.`
     },
@@ -73,7 +73,9 @@ export const hostConditions: Record<OfHosts, Condition> = {
     why(sight, host) {
       const { now } = seen(sight, host)
       const signs =
-        now?.contradictedSince === undefined ? 'Its kernel answers, its userland does not' : `It ${SEEN_ONLY_BY_PEERS}`
+        now?.contradictedSince === undefined
+          ? 'Its kernel responds, but its services do not'
+          : `It ${SEEN_ONLY_BY_PEERS}`
       return `${signs} (${answers(now)}). ${whatIsDone(sight, host)}`.trim()
     },
     end(sight, host, record) {
@@ -113,7 +115,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     judge: ofLiveHost((sight, host) => (sight.state.hosts[host.name]?.lockout === undefined ? 'over' : 'holds')),
     summary: (_sight, host) => `Power cycles do not help ${host}: the watchdog has stopped trying`,
     why: (sight, host) =>
-      `${seen(sight, host).record?.lockout?.sentence ?? ''} Afterwards: proxmox-watchdog lockout clear ${host}.`.trim(),
+      `${seen(sight, host).record?.lockout?.sentence ?? ''} When the host is fixed, run proxmox-watchdog lockout clear ${host}.`.trim(),
     end: (_sight, host) => `The lockout of ${host} is cleared: it may be power-cycled again.`,
   },
   ProxmoxRecoveryHeld: {
@@ -148,7 +150,7 @@ export const hostConditions: Record<OfHosts, Condition> = {
     }),
     summary: (_sight, host) => `DRY RUN: ${host} would be power-cycled`,
     why: (sight, host) =>
-      `${host} is ${seen(sight, host).now?.verdict ?? 'down'}, and no guard but dry-run holds it back. Nothing was switched.`,
+      `${host} is ${seen(sight, host).now?.verdict ?? 'down'}, and only dry-run mode prevents a power cycle. Nothing was switched.`,
     end: (sight, host) =>
       seen(sight, host).now?.verdict === 'up'
         ? `${host} answers again.`
@@ -162,13 +164,13 @@ export const hostConditions: Record<OfHosts, Condition> = {
     },
     summary: (_sight, host) => `${host} may be mapped to the wrong outlet`,
     why: (sight, host) =>
-      `${seen(sight, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until it is verified: proxmox-watchdog outlets verify ${host}.`.trim(),
+      `${seen(sight, host).record?.mappingSuspect?.sentence ?? ''} ${host} is not power-cycled until you run proxmox-watchdog outlets verify ${host}.`.trim(),
     end: (_sight, host) => `The outlet of ${host} is trusted again.`,
   },
   OutletNameMismatch: byDevice(
     'outlet-name-mismatch',
     (host) => `The outlet of ${host} has another name on the device`,
-    (host) => `The outlet of ${host} is proven, or its name and the configuration agree.`,
+    (host) => `The name of the outlet no longer blocks the recovery of ${host}.`,
   ),
   OutletMissing: byDevice(
     'outlet-missing',

@@ -19,5 +19,10 @@ export const hostUnmatched: Condition = {
   },
   summary: (_sight, host) => `${host} is not matched to a Proxmox node`,
   why: ({ state }, host) => `${whyUnmatched(state, host)} Until then it is not power-cycled automatically.`,
-  end: (_sight, host) => `${host} is now matched to its node, or is known not to be a node.`,
+  end({ state }, host) {
+    const isNode = Object.values(feedsOf(state).peers).some(({ nodes }) => nodes?.includes(host))
+    return isNode
+      ? `${host} is now matched to its Proxmox node.`
+      : `${host} is no longer treated as a possible Proxmox node.`
+  },
 }

@@ -208,6 +208,23 @@ describe('flapping', () => {
     })
     expect(maintenance.words).toEqual(['ProxmoxHostDown resolved'])
   })
+
+  test.each([
+    ['maintenance', 'hands-off', 'pve2 is now in maintenance.'],
+    ['update', 'hands-off', 'pve2 is now being updated.'],
+    ['operator', 'off', 'pve2 is now switched off on request.'],
+  ] as const)(
+    'the alert of a host that is taken over for %s says so when it resolves',
+    (purpose, goal, description) => {
+      const rig = new Rig()
+      away(rig)
+      const request = { id: 'claim-1', revision: 1, target: 'pve2', by: 'cli:root', reason: 'new disks', blocks: [] }
+      const { only } = rig.change((draft) => {
+        draft.put('claims', 'claim-1', { ...request, purpose, goal, until: { at: ahead(HOUR) }, madeAt: rig.now })
+      })
+      expect(only).toMatchObject({ status: 'resolved', annotations: { description } })
+    },
+  )
 })
 
 type Step = 'down' | 'up' | 'unknown' | 'restart' | 'wake'

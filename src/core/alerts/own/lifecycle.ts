@@ -2,6 +2,10 @@ import type { AlertRecord } from '../../alert-catalog/own-types.ts'
 import type { ConditionName } from '../../alert-catalog/table.ts'
 import type { AlertUpdate, Labels } from '../../alert-catalog/types.ts'
 import { spell } from '../../phrase.ts'
+import { isTakenOver } from '../../power/in-hands.ts'
+import type { HostPolicy } from '../../state/policy.ts'
+import { requestsIn } from '../../state/rows.ts'
+import type { State } from '../../state/types.ts'
 import { type At, later } from '../../time.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import type { Sight } from './condition.ts'
@@ -106,7 +110,7 @@ function waitOrFire(sight: Sight, known: Known, record: AlertRecord, steps: Step
   const fired = {
     labels,
     fingerprint: fingerprintOf(labels),
-    summary: condition.summary(sight, record.subject),
+    summary: condition.summary(sight, record.subject, record),
     startsMs: beginOf(sight, record),
   }
   put(sight, { ...record, state: 'firing', fired, ...(flapping ? { flapping } : {}) })
@@ -178,6 +182,25 @@ function put(sight: Sight, record: AlertRecord): void {
 function whyEnded(sight: Sight, { name, alert }: Known, { subject }: AlertRecord): string {
   if (isDisabled(sight, name)) return 'This alert is disabled now.'
   const host = alert.about === 'host' ? sight.host(subject) : undefined
-  if (host !== undefined) return `${subject} is now in maintenance, being updated, or off on request.`
-  return `${alert.about === 'outlet' ? 'The limit of outlet ' : ''}${nameOf(subject)} is no longer configured.`
+  if (host !== undefined) return `${subject} is now ${takenOverAs(sight.state, host)}.`
+  if (name === 'KasaOutletHighPower') return `The limit of outlet ${subject} is no longer configured.`
+  if (alert.about === 'outlet') return `Outlet ${subject} no longer belongs to a configured host.`
+  if (name === 'PowerPlanImpossible') return 'The power failure plan is no longer configured.'
+  return `${nameOf(subject)} is no longer configured.`
+}
+
+const TAKEN_OVER_AS = {
+  operator: 'switched off on request',
+  ups: 'controlled by the power failure plan',
+  maintenance: 'in maintenance',
+  update: 'being updated',
+} as const
+
+/** Describes why a host is out of service on purpose. */
+function takenOverAs(state: State, host: HostPolicy): string {
+  for (const { purpose, goal, target } of requestsIn(state.claims)) {
+    if (purpose === 'recovery' || !isTakenOver(host, new Set([target]))) continue
+    if (goal === 'off' || (goal === 'hands-off' && purpose !== 'operator')) return TAKEN_OVER_AS[purpose]
+  }
+  return 'switched off on purpose'
 }

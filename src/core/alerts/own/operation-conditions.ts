@@ -57,11 +57,11 @@ export const operationConditions: Record<OfOperations, Condition> = {
       return operation !== undefined && isNotOn(sight, operation) ? 'holds' : 'over'
     },
     summary(_sight, subject) {
-      if (!subject.startsWith(ORPHAN)) return `${nameOf(subject)} cannot be turned on: go there`
+      if (!subject.startsWith(ORPHAN)) return `${nameOf(subject)} cannot be turned on: turn it on by hand`
       const key = subject.slice(ORPHAN.length)
       return key === ''
-        ? 'An outlet that the watchdog turned off may still be off: go there'
-        : `Outlet ${key} must be turned on by hand: go there`
+        ? 'An outlet that the watchdog turned off may still be off: check it'
+        : `Outlet ${key} must be turned on by hand`
     },
     why(sight, subject, record) {
       if (subject.startsWith(ORPHAN)) return wordOf(record)
@@ -74,10 +74,9 @@ export const operationConditions: Record<OfOperations, Condition> = {
       return `The watchdog turned off ${outletList(off)} and has been trying to restore power${since}: ${why} The watchdog keeps trying. Turn it on by hand.`
     },
     end(sight, subject) {
-      if (subject.startsWith(ORPHAN))
-        return 'No outlet is waiting to be turned on any more, as far as the watchdog can see.'
+      if (subject.startsWith(ORPHAN)) return 'The watchdog no longer knows of any outlet that must be turned on.'
       const operation = sight.operationFor(subject)
-      if (operation?.kind === 'off') return `${nameOf(subject)} is to stay off now, on request: ${operation.reason}.`
+      if (operation?.kind === 'off') return `${nameOf(subject)} now stays off on request: ${operation.reason}.`
       return lastWord(sight, subject) ?? `Every outlet of ${nameOf(subject)} is verified on.`
     },
   },

@@ -1,4 +1,4 @@
-import { CLUSTER_ALERTS, type ClusterAlert, clusterSummary } from '../../alert-catalog/cluster-table.ts'
+import { CLUSTER_ALERTS, type ClusterAlert, clusterSummary, displayNameIn } from '../../alert-catalog/cluster-table.ts'
 import type { AlertRecord } from '../../alert-catalog/own-types.ts'
 import type { ConditionName, ObservedName } from '../../alert-catalog/table.ts'
 import { notAlive, stormLimit } from '../../guards/storm.ts'
@@ -34,9 +34,9 @@ export const siteConditions: Record<OfSite, Condition> = {
     summary: (_sight, cluster) => `Too many hosts of ${cluster} are not responding`,
     why({ state }, cluster) {
       const names = notAlive(state, cluster)
-      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${stormLimit(state, cluster)}: a shared cause, such as the network, is likely. None is power-cycled; if the reference targets stay healthy, one is tried after ${spell(state.policy.stormCanaryAfterMs)}.`
+      return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${stormLimit(state, cluster)}. A shared cause, such as the network, is likely, so none is power-cycled. If the reference targets stay healthy, one host is power-cycled as a test after ${spell(state.policy.stormCanaryAfterMs)}.`
     },
-    end: (_sight, cluster) => `The storm in ${cluster} is over.`,
+    end: (_sight, cluster) => `Enough hosts in ${cluster} are responding again, so power cycles can resume.`,
   },
   WatchdogSelfIsolated: {
     isTouched: byRound,
@@ -54,7 +54,7 @@ export const siteConditions: Record<OfSite, Condition> = {
     judge: ({ state }) => (roundOf(state).storeOk ? 'over' : 'holds'),
     summary: () => 'The state of the watchdog cannot be written',
     why: ({ draft }) =>
-      `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No power cycle is started; what is off is turned on.`.trim(),
+      `${draft.events.findLast(({ code }) => code === 'store-unavailable')?.sentence ?? ''} No new power cycle starts, but outlets that are off are still turned back on.`.trim(),
     end: () => 'The state can be written again.',
   },
   WatchdogDryRunForced: {
@@ -88,7 +88,7 @@ export const siteConditions: Record<OfSite, Condition> = {
 const clusterConditions = Object.fromEntries(
   (Object.keys(CLUSTER_ALERTS) as ClusterAlert[]).map((name) => [
     name,
-    raised((subject) => clusterSummary(name, subject), 'It is resolved.'),
+    raised((subject, description) => clusterSummary(name, subject, description), 'It is resolved.'),
   ]),
 ) as Record<ClusterAlert, Condition>
 
@@ -100,24 +100,30 @@ export const observedConditions: Record<ObservedName, Condition> = {
   ),
   WatchdogDeadLetters: raised(
     (channel) => `Messages for ${channel === '' ? 'a channel' : channel} reached nobody`,
-    'No dead letters are left.',
+    'No undelivered messages are left.',
   ),
-  ProxmoxGuestHung: raised((guest) => `VM ${guest} hangs`, 'It is no longer considered hung.'),
+  ProxmoxGuestHung: raised((subject, description) => {
+    const [cluster, ...id] = subject.split('/')
+    return `VM ${displayNameIn(description, id.join('/'))} in cluster ${cluster} is hung`
+  }, 'It is no longer considered hung.'),
   WatchdogUplinkDown: raised('The site’s uplink is down: alerts are queued', 'External channels can be reached again.'),
-  WatchdogDrillFailed: raised('The drill of the alert path failed', 'The last drill succeeded.'),
+  WatchdogDrillFailed: raised('The alert delivery drill failed', 'The last drill succeeded.'),
   WatchdogEtcdUnavailable: raised((name) => `The watchdog ${name} cannot use etcd`, 'etcd can be used again.'),
   WatchdogPairDegraded: raised('Not all watchdog instances are healthy', 'All instances are healthy.'),
-  WatchdogPairFlapping: raised('The lead keeps changing between the watchdogs', 'The lead is steady again.'),
+  WatchdogPairFlapping: raised(
+    'The leadership keeps changing between the watchdogs',
+    'The leadership is stable again.',
+  ),
   WatchdogPairMismatch: raised('The watchdog instances differ', 'The instances agree again.'),
   WatchdogNodeLeftDisarmed: raised((node) => `The watchdog of ${node} is still disarmed`, 'It is armed again.'),
 }
 
 /** Builds a condition that is raised and cleared explicitly. `end` is the default description of the resolution. */
-function raised(summary: string | ((subject: string) => string), end: string): Condition {
+function raised(summary: string | ((subject: string, description: string) => string), end: string): Condition {
   return {
     isTouched: byWord,
     judge: (_sight, _subject, record) => (isRaised(record) ? 'holds' : 'over'),
-    summary: (_sight, subject) => (typeof summary === 'string' ? summary : summary(subject)),
+    summary: (_sight, subject, record) => (typeof summary === 'string' ? summary : summary(subject, wordOf(record))),
     why: (_sight, _subject, record) => wordOf(record),
     end: (_sight, _subject, record: AlertRecord) => (isRaised(record) ? end : wordOf(record) || end),
   }

@@ -6,7 +6,7 @@ import type { Condition } from './condition.ts'
 export const updateConditions = {
   UpdateStopped: whilePaused('The rolling update has stopped', hasStopped),
   UpdateLeftPaused: whilePaused(
-    'A paused update keeps a host out of service',
+    'A paused update is keeping a host out of service',
     (run) => !hasStopped(run) && leftovers(run).length > 0,
   ),
 }
@@ -25,6 +25,7 @@ function whilePaused(summary: string, holds: (run: UpdateRun) => boolean): Condi
       const meanwhile = left.length === 0 ? '' : ` Meanwhile ${list(left)}.`
       return `${run?.paused?.sentence}${meanwhile} Continue with proxmox-watchdog updates resume, or end it with proxmox-watchdog updates abort.`
     },
-    end: ({ state }) => (liveRun(state) === undefined ? 'The update has ended.' : 'The update has moved on.'),
+    end: ({ state }) =>
+      liveRun(state) === undefined ? 'The update has ended.' : 'The update is no longer waiting at this point.',
   }
 }

@@ -145,7 +145,7 @@ const EXAMPLES: readonly Example[] = [
     begin: (rig) => read(rig, { testFailed: 'Done and error' }),
     why: 'It failed its last self-test: Done and error. Its status is OL.',
     end: (rig) => read(rig, {}),
-    over: 'Its last self-test did not fail.',
+    over: 'It no longer reports a failed self-test.',
   },
   {
     name: 'UpsBudgetTooSmall',

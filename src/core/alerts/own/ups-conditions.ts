@@ -62,9 +62,9 @@ export const upsConditions: Record<OfPower, Condition> = {
       if (reading.loginRefused !== undefined) return 'holds'
       return reading.hearing === 'heard' ? 'over' : 'unsure'
     }),
-    summary: (_sight, ups) => `UPS ${ups} would not wait for the hosts to shut down`,
+    summary: (_sight, ups) => `UPS ${ups} may cut the power before the hosts have shut down`,
     why: ({ state }, ups) =>
-      `${state.upsNow[ups]?.reading.loginRefused ?? ''} Its primary does not know about the hosts, and may cut the power while they are running.`,
+      `${state.upsNow[ups]?.reading.loginRefused ?? ''} The NUT primary does not know about the hosts, and may cut the power while they are running.`,
     end: (_sight, ups) => `UPS ${ups} accepts the watchdog’s LOGIN.`,
   },
   UpsReplaceBattery: trouble('replace-battery', 'needs a new battery', 'It no longer reports a worn battery.'),
@@ -72,7 +72,7 @@ export const upsConditions: Record<OfPower, Condition> = {
   UpsBypass: trouble('bypass', 'is on bypass and gives no protection', 'It is not on bypass any more.'),
   UpsOff: trouble('off', 'reports that it is off', 'It no longer reports that it is off.'),
   UpsAlarm: trouble('alarm', 'reports an alarm', 'Its alarm has cleared.'),
-  UpsTestFailed: trouble('test-failed', 'did not pass its self-test', 'Its last self-test did not fail.'),
+  UpsTestFailed: trouble('test-failed', 'did not pass its self-test', 'It no longer reports a failed self-test.'),
   UpsBudgetTooSmall: {
     isTouched: bySites,
     judge: ofUnit((sight, unit) => {
@@ -115,7 +115,8 @@ export const upsConditions: Record<OfPower, Condition> = {
     isTouched: byOutages,
     judge: ofHost(({ toldLate, step }) => (toldLate === true && step === 'starting' ? 'holds' : 'over')),
     summary: (_sight, host) => `${host} has not come back after the power failure`,
-    why: (sight, host) => reported(sight, 'power-node-not-back', host) ?? 'Every way to start it was tried. Go there.',
+    why: (sight, host) =>
+      reported(sight, 'power-node-not-back', host) ?? 'All ways to start it were tried. Start it by hand.',
     end: (sight, host) => reported(sight, 'power-node-back', host) ?? `Normal recovery now takes over for ${host}.`,
   },
 }

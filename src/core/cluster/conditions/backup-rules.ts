@@ -3,7 +3,7 @@ import { guestName, whyNotReplicated } from '../guest-duty.ts'
 import type { ClusterModel, GuestModel } from '../model-types.ts'
 import type { Replication } from '../types.ts'
 import type { Held, Rule, Scene } from './rule.ts'
-import { guestWith } from './rule.ts'
+import { guestOutcome, guestWith, nodeOutcome } from './rule.ts'
 import { intervalS } from './schedule.ts'
 
 /** How long a failed backup is reported if no job will repeat it, as with a manual backup. */
@@ -23,13 +23,18 @@ const backupFailed: Rule = {
       const { node, endS, status } = lastBackup
       const sentence = `The last backup of ${guestName(guest)} on ${node} failed: ${status || 'no reason was logged'}`
       return [
-        { subject: id, sentence, labels: { node }, rests: isBackupUnread(model.tasks, endS) ? unread : undefined },
+        {
+          subject: id,
+          sentence,
+          labels: { node },
+          suppressedBy: isBackupUnread(model.tasks, endS) ? unread : undefined,
+        },
       ]
     })
     const nodes = model.brokenBackups.map(({ node, endS, status }) => ({
       subject: node,
       sentence: `The last backup job on ${node} failed: ${status}`,
-      rests: isBackupUnread(model.tasks, endS, node) ? unread : undefined,
+      suppressedBy: isBackupUnread(model.tasks, endS, node) ? unread : undefined,
     }))
     return [...guests, ...nodes]
   },
@@ -44,7 +49,10 @@ const backupFailed: Rule = {
     if (guest === undefined) return model.sections.resources?.fresh === true
     return guest.lastBackup !== undefined || guest.backupJob === 'disabled'
   },
-  over: (subject) => `The last backup of ${subject} succeeded, or no backup job covers it any more.`,
+  over(subject, scene) {
+    if (subject.includes('/')) return guestBackupOutcome(subject, scene)
+    return nodeOutcome(({ name }) => `No backup job on ${name} is failing any more.`)(subject, scene)
+  },
 }
 
 /** Reports whether a failed backup still matters. It does not if all jobs of the guest are disabled. */
@@ -52,6 +60,16 @@ function isRepeated({ backupJob, lastBackup }: GuestModel, { at }: ClusterModel)
   if (backupJob === 'none') return at.wallMs / 1000 - (lastBackup?.endS ?? 0) < BY_HAND_S
   return backupJob !== 'disabled'
 }
+
+const guestBackupOutcome = guestOutcome((name, { lastBackup, backupJob }) => {
+  if (lastBackup?.ok === true) return `The last backup of ${name} succeeded.`
+  if (backupJob === 'disabled') return `The backup jobs of ${name} are disabled.`
+  return `${name} is in no backup job, and its failed backup is more than a day old.`
+})
+
+const coverageOutcome = guestOutcome((name, { backupJob }) =>
+  backupJob === 'enabled' ? `${name} is now in a backup job.` : `${name} is now exempt from backups.`,
+)
 
 const notBackedUp: Rule = {
   name: 'PveGuestNotBackedUp',
@@ -69,8 +87,14 @@ const notBackedUp: Rule = {
     }))
   },
   isKnown: ({ model: { backups, trusted } }) => trusted && backups?.fresh === true,
-  over: (guest) =>
-    guest === '' ? 'A backup job is enabled.' : `${guest} is now in a backup job, or no longer needs one.`,
+  over(subject, scene) {
+    const isAnyEnabled = scene.model.backups?.value.jobs.some(({ enabled }) => enabled) === true
+    if (subject === '') return isAnyEnabled ? 'A backup job is enabled.' : 'No guest needs a backup any more.'
+    const isStillUncovered = guestWith(scene.model, subject)?.backedUp === false
+    return isStillUncovered
+      ? 'No backup job is enabled, so one alert now covers all guests.'
+      : coverageOutcome(subject, scene)
+  },
 }
 
 /** Returns the replication jobs that are expected to run. */
@@ -83,6 +107,20 @@ const knowsJob: Rule['isKnown'] = ({ model }, subject) => {
   return model.trusted && (job === undefined ? model.sections.replication?.fresh === true : job.fresh)
 }
 
+function replicatedGuest({ guest: vmid }: Replication, { model }: Scene): string {
+  const guest = model.guests.find((each) => each.vmid === vmid)
+  return guest === undefined ? `guest ${vmid}` : guestName(guest)
+}
+
+/** Builds the `over` function of a replication alert. `recovered` describes a job that is still enabled. */
+function jobOutcome(recovered: string): Rule['over'] {
+  return (id, { model }) => {
+    const job = model.replication.find((each) => each.id === id)
+    if (job === undefined) return `Replication job ${id} was removed.`
+    return `Replication job ${id} ${job.idle === undefined ? recovered : `is ${job.idle}`}.`
+  }
+}
+
 const replicationFailed: Rule = {
   name: 'PveReplicationFailed',
   holding: (scene) =>
@@ -90,11 +128,11 @@ const replicationFailed: Rule = {
       .filter(({ failures, error }) => failures > 0 || error !== undefined)
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of guest ${job.guest} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
-        rests: whyNotReplicated(job, scene.model, scene.clues.inHands) ?? waitsForBoot(job, scene),
+        sentence: `Replication job ${job.id} of ${replicatedGuest(job, scene)} from ${job.source} to ${job.target} failed${job.error === undefined ? '.' : `: ${job.error}`}`,
+        suppressedBy: whyNotReplicated(job, scene.model, scene.clues.inHands) ?? waitsForBoot(job, scene),
       })),
   isKnown: knowsJob,
-  over: (job) => `Replication job ${job} succeeded, or was disabled or removed.`,
+  over: jobOutcome('succeeded'),
 }
 
 /** Explains a failure that is due to a reboot of the source or target node. Proxmox retries such jobs by itself. */
@@ -128,8 +166,8 @@ const replicationStale: Rule = {
       })
       .map((job) => ({
         subject: job.id,
-        sentence: `Replication job ${job.id} of guest ${job.guest} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
-        rests:
+        sentence: `Replication job ${job.id} of ${replicatedGuest(job, scene)} to ${job.target} is overdue: ${job.lastSyncS === 0 ? 'it has never succeeded' : 'the last sync was more than three intervals ago'}.`,
+        suppressedBy:
           whyNotReplicated(job, scene.model, scene.clues.inHands) ??
           waitsForBoot(job, scene) ??
           (scene.model.guests.find(({ vmid }) => vmid === job.guest)?.task === undefined
@@ -137,7 +175,7 @@ const replicationStale: Rule = {
             : 'A task is running on the guest.'),
       })),
   isKnown: knowsJob,
-  over: (job) => `Replication job ${job} is up to date again, or was disabled or removed.`,
+  over: jobOutcome('is up to date again'),
 }
 
 export const backupRules: readonly Rule[] = [backupFailed, notBackedUp, replicationFailed, replicationStale]

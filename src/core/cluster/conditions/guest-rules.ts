@@ -4,7 +4,7 @@ import { guestName, isManagedByHa, isSilenced, shouldRun } from '../guest-duty.t
 import { missedOn } from '../missed-starts.ts'
 import type { GuestModel } from '../model-types.ts'
 import type { Held, Rule, Scene } from './rule.ts'
-import { guestWith, knowsGuests } from './rule.ts'
+import { guestOutcome, guestWith, knowsGuests, nodeOutcome } from './rule.ts'
 
 const guestDown: Rule = {
   name: 'PveGuestDown',
@@ -13,14 +13,18 @@ const guestDown: Rule = {
       .filter((guest) => guest.running === false && shouldRun(guest) === true && !isSilenced(guest))
       .filter((guest) => !sleeps(guest))
       .filter((guest) => !isYetToStart(guest, scene))
-      .map((guest): Held => ({ subject: guest.id, sentence: down(guest), rests: rests(guest, scene) })),
+      .map((guest): Held => ({ subject: guest.id, sentence: down(guest), suppressedBy: rests(guest, scene) })),
   isKnown(scene, subject) {
     if (!knowsGuests(scene)) return false
     const guest = guestWith(scene.model, subject)
     if (guest === undefined || isSilenced(guest) || guest.template || guest.running === true) return true
     return guest.running === false && (shouldRun(guest) === false || sleeps(guest) || isYetToStart(guest, scene))
   },
-  over: (guest) => `${guest} is running, or is no longer expected to run.`,
+  over: guestOutcome((name, guest) => {
+    if (guest.running === true) return `${name} is running again.`
+    if (isSilenced(guest)) return `A tag now silences the alerts for ${name}.`
+    return sleeps(guest) ? `${name} is hibernated.` : `${name} is no longer expected to run.`
+  }),
 }
 
 /** Reports whether a user hibernated the guest. Proxmox never does this by itself. */
@@ -68,7 +72,9 @@ const maintenanceTagStale: Rule = {
         sentence: `${guestName(guest)} still has the maintenance tag, so no alert fires if it goes down. Remove the tag when you are done.`,
       })),
   isKnown: knowsGuests,
-  over: (guest) => `${guest} no longer has the maintenance tag.`,
+  over: guestOutcome((name, { template }) =>
+    template ? `${name} is now a template.` : `${name} no longer has the maintenance tag.`,
+  ),
 }
 
 const notStarted: Rule = {
@@ -86,7 +92,7 @@ const notStarted: Rule = {
         {
           subject: name,
           sentence: `${name} booted but did not start ${more === '' ? list(names) : names.join(', ')}${more}.`,
-          rests: busy ? `${name} is in maintenance.` : undefined,
+          suppressedBy: busy ? `${name} is in maintenance.` : undefined,
         },
       ]
     }),
@@ -100,7 +106,7 @@ const notStarted: Rule = {
       onIt.every(({ running, onboot }) => running !== undefined && onboot !== undefined)
     )
   },
-  over: (node) => `The guests that start at boot on ${node} are running, or are no longer expected to run.`,
+  over: nodeOutcome(({ name }) => `No guest on ${name} is still waiting to be started.`),
 }
 
 /** A guest that is suspended to disk stays locked without a task. */
@@ -116,7 +122,12 @@ const lockStuck: Rule = {
         sentence: `${guestName(guest)} on ${guest.node} is locked (${guest.lock}), but no task is running on it. If nothing else is using it, run ${guest.type === 'lxc' ? 'pct' : 'qm'} unlock ${guest.vmid}.`,
       })),
   isKnown: (scene) => knowsGuests(scene) && scene.model.sections.tasks?.fresh === true,
-  over: (guest) => `${guest} is no longer locked, or a task is running on it.`,
+  over: guestOutcome((name, { lock, task }) => {
+    if (lock === undefined) return `${name} is no longer locked.`
+    return task === undefined
+      ? `${name} is hibernated.`
+      : `${name} is still locked, but a ${task.type} task is now running on it.`
+  }),
 }
 
 export const guestRules: readonly Rule[] = [guestDown, maintenanceTagStale, notStarted, lockStuck]

@@ -17,8 +17,8 @@ import {
   task,
 } from '../testing/lab.ts'
 import { findingsIn, held, open, over, sceneOf } from '../testing/scene.ts'
-import { allAlone, allOld, dead5, failedDump, five, onboot, stopped, verdict } from '../testing/situations.ts'
-import type { TaskLog } from '../types.ts'
+import { allAlone, allOld, dead3, dead5, failedDump, five, onboot, stopped, verdict } from '../testing/situations.ts'
+import type { GuestRow, TaskLog } from '../types.ts'
 import { judgeConditions } from './judge.ts'
 import type { Clues } from './rule.ts'
 
@@ -148,6 +148,76 @@ describe('resolution', () => {
     ).toEqual([`${name} ${subject}`])
   })
 
+  const running = { guests: [guest(100, 'pve1')], configs: onboot }
+  const stoppedWith = (more: Partial<GuestRow>) => ({ guests: [{ ...stopped, ...more }], configs: onboot })
+  const connected = { view: { qdevice: read({ state: 'connected' as const, words: 'Connected' }) } }
+  const backingUp = { ...stoppedWith({ lock: 'backup' }), tasks: [task('vzdump', 'pve1', '100')] }
+  const local = (status: string) => ({ storages: [storage('pve1', 'local', { status })] })
+  it.each<[string, string, string, LabSpec]>([
+    ['PveNodeOffline', 'home/pve3', 'pve3 is back online.', {}],
+    ['PveNodeOffline', 'home/pve9', 'pve9 was removed from the cluster.', {}],
+    ['PveQuorumLost', 'home/pve3', 'pve3 has quorum again.', {}],
+    ['PveQuorumLost', 'home/pve3', 'pve3 is now offline.', { specs: dead3 }],
+    ['PveViewStale', 'home/pve3', 'pve3 reports its status again.', {}],
+    ['PveViewStale', 'home/pve3', 'pve3 is now offline.', { specs: dead3 }],
+    ['PveMarginZero', 'home', 'The cluster can survive a node failure again.', {}],
+    [
+      'PveMarginZero',
+      'home',
+      'All votes are present, but the cluster is too small to survive a node failure.',
+      { nodes: ['pve1', 'pve2'] },
+    ],
+    ['PveQDeviceDown', 'home', 'The QDevice is connected again.', connected],
+    ['PveQDeviceDown', 'home', 'The QDevice is no longer configured.', {}],
+    [
+      'PveFenceCountdown',
+      'home/pve3',
+      'The fence countdown on pve3 is over, and the node is offline.',
+      { specs: dead3 },
+    ],
+    [
+      'PveFenceCountdown',
+      'home/pve3',
+      'The fence countdown on pve3 is over. The node is online, and has been up for 5 d 18 h.',
+      {},
+    ],
+    ['PveGuestDown', 'home/qemu/100', 'g100 (qemu/100) is running again.', running],
+    ['PveGuestDown', 'home/qemu/100', 'Guest qemu/100 was removed.', {}],
+    [
+      'PveGuestDown',
+      'home/qemu/100',
+      'A tag now silences the alerts for g100 (qemu/100).',
+      stoppedWith({ tags: ['no-alert'] }),
+    ],
+    ['PveGuestDown', 'home/qemu/100', 'g100 (qemu/100) is hibernated.', stoppedWith({ lock: 'suspended' })],
+    ['PveGuestDown', 'home/qemu/100', 'g100 (qemu/100) is no longer expected to run.', stoppedWith({ template: true })],
+    ['PveGuestLockStuck', 'home/qemu/100', 'g100 (qemu/100) is no longer locked.', running],
+    [
+      'PveGuestLockStuck',
+      'home/qemu/100',
+      'g100 (qemu/100) is still locked, but a vzdump task is now running on it.',
+      backingUp,
+    ],
+    ['PveStorageInactive', 'home/pve1/local', 'Storage pve1/local is active again.', local('available')],
+    ['PveStorageInactive', 'home/pve1/local', 'Storage pve1/local is no longer enabled.', {}],
+    ['PveStorageFull', 'home/pve1/local', 'Storage pve1/local is inactive.', local('unavailable')],
+    ['PveReplicationFailed', 'home/100-0', 'Replication job 100-0 succeeded.', { replication: [job('100-0', 'pve1')] }],
+    [
+      'PveReplicationFailed',
+      'home/100-0',
+      'Replication job 100-0 is disabled.',
+      { replication: [job('100-0', 'pve1', { idle: 'disabled' })] },
+    ],
+    ['PveReplicationStale', 'home/100-0', 'Replication job 100-0 was removed.', {}],
+  ])('%s for %s resolves with the actual outcome: %s', (name, subject, sentence, spec) => {
+    expect(findingsIn(spec, [open(name, subject)], { fences: {} })).toContainEqual({
+      name,
+      subject,
+      holds: false,
+      sentence,
+    })
+  })
+
   it('a later successful backup resolves PveBackupFailed', () => {
     const good = task('vzdump', 'pve2', '100', { startS: NOW_S - 5, endS: NOW_S - 1, status: 'OK' })
     const findings = findingsIn({ guests: [guest(100, 'pve2')], tasks: [failedDump, good] }, [
@@ -158,7 +228,7 @@ describe('resolution', () => {
         name: 'PveBackupFailed',
         subject: 'home/qemu/100',
         holds: false,
-        sentence: 'The last backup of qemu/100 succeeded, or no backup job covers it any more.',
+        sentence: 'The last backup of g100 (qemu/100) succeeded.',
       },
     ])
   })

@@ -57,7 +57,7 @@ export function judgeConditions(scene: Scene, open: readonly OpenAlert[], episod
       if (name !== rule.name || held.has(subject)) continue
       const within = subject.slice(cluster.length + 1)
       if (rule.isKnown(scene, within))
-        findings.push({ name: rule.name, subject, holds: false, sentence: rule.over(within) })
+        findings.push({ name: rule.name, subject, holds: false, sentence: rule.over(within, scene) })
     }
   }
   return { findings, episodes: current }
@@ -79,8 +79,8 @@ const BY_POWER_FAILURE: ReadonlySet<ClusterAlert> = new Set([
 ])
 
 function restingIn({ clues }: Scene, { name }: Rule, held: Held): Held {
-  const rests = held.rests ?? (BY_POWER_FAILURE.has(name) ? clues.powerFailure : undefined)
-  return rests === undefined ? held : { ...held, rests }
+  const suppressedBy = held.suppressedBy ?? (BY_POWER_FAILURE.has(name) ? clues.powerFailure : undefined)
+  return suppressedBy === undefined ? held : { ...held, suppressedBy }
 }
 
 function findingsOf(
@@ -91,9 +91,9 @@ function findingsOf(
   before: string | undefined,
 ): Finding[] {
   const { name } = rule
-  if (held.rests !== undefined) {
+  if (held.suppressedBy !== undefined) {
     // Suppression leaves a firing alert alone, because its cause was real. A pending alert is reset.
-    return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.rests }]
+    return open === undefined || open.firing ? [] : [{ name, subject, holds: false, sentence: held.suppressedBy }]
   }
   const holds: Finding = {
     name,

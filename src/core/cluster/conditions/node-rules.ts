@@ -1,8 +1,10 @@
+import { spell } from '../../phrase.ts'
 import type { RebootVerdict } from '../../reboots/types.ts'
 import { elapsedMs } from '../../time.ts'
 import { SHUT_DOWN_MS } from '../clean-stops.ts'
+import { guestName } from '../guest-duty.ts'
 import type { NodeModel } from '../model-types.ts'
-import { byBelievedView, type Held, type Rule, type Scene } from './rule.ts'
+import { byBelievedView, guestOutcome, guestWith, type Held, nodeOutcome, type Rule, type Scene } from './rule.ts'
 
 /** A node that was rebooted on purpose has this long to come back before an alert fires. */
 const REBOOT_MS = 600_000
@@ -12,10 +14,16 @@ const nodeOffline: Rule = {
   holding(scene) {
     return scene.model.nodes
       .filter(({ online, nodeId }) => online === false && nodeId !== undefined)
-      .map((node): Held => ({ subject: node.name, sentence: offline(node, scene), rests: awayOnPurpose(node, scene) }))
+      .map(
+        (node): Held => ({
+          subject: node.name,
+          sentence: offline(node, scene),
+          suppressedBy: awayOnPurpose(node, scene),
+        }),
+      )
   },
   isKnown: byBelievedView,
-  over: (node) => `${node} is online again, or was removed from the cluster.`,
+  over: nodeOutcome(({ name }) => `${name} is back online.`),
 }
 
 function offline({ name, standing }: NodeModel, { model, stops }: Scene): string {
@@ -49,15 +57,15 @@ function guestOf(sid: string): string {
 
 const haError: Rule = {
   name: 'PveHaError',
-  holding: ({ model: { ha } }) =>
-    (ha?.fresh === true ? ha.value.services : [])
+  holding: ({ model }) =>
+    (model.ha?.fresh === true ? model.ha.value.services : [])
       .filter(({ state }) => state === 'error')
       .map(({ sid, node }) => ({
         subject: guestOf(sid),
-        sentence: `HA has given up on ${sid} on ${node} (state error). Fix the cause, then set its HA state to disabled and back to started.`,
+        sentence: `HA has given up on ${guestName(guestWith(model, guestOf(sid)) ?? { id: sid, name: '' })} on ${node} (state error). Fix the cause, then set its HA state to disabled and back to started.`,
       })),
   isKnown: ({ model: { ha, trusted } }) => trusted && ha?.fresh === true,
-  over: (guest) => `${guest} is no longer in the HA state error.`,
+  over: guestOutcome((name) => `HA no longer reports an error for ${name}.`),
 }
 
 const haFence: Rule = {
@@ -89,7 +97,13 @@ const fenceCountdown: Rule = {
       .map(([subject, { sentence }]) => ({ subject, sentence })),
   // If the caller provides no fence data, another component reports this alert.
   isKnown: ({ clues }) => clues.fences !== undefined,
-  over: (node) => `The fence countdown on ${node} is over: the node recovered or was reset.`,
+  over: nodeOutcome(({ name, online, own }) => {
+    const over = `The fence countdown on ${name} is over`
+    if (online === false) return `${over}, and the node is offline.`
+    // The uptime shows whether the node was reset, but only if it is current.
+    if (online !== true || own?.fresh !== true) return `${over}.`
+    return `${over}. The node is online, and has been up for ${spell(own.value.uptimeS * 1000)}.`
+  }),
 }
 
 /** How long the alert about a reboot keeps firing. */
@@ -110,7 +124,7 @@ const nodeRebooted: Rule = {
   // Right after the watchdog starts, earlier reboots are not known yet.
   isKnown: ({ clues, model }, node) =>
     clues.reboots?.[node] !== undefined || (model.trusted && model.nodes.every(({ name }) => name !== node)),
-  over: (node) => `The unexpected reboot of ${node} is no longer recent.`,
+  over: (node) => `No further unexpected reboot of ${node} was seen.`,
 }
 
 /** The verdict's sentence starts with the node name, which is removed here, and already states any uncertainty. */

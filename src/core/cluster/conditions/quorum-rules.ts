@@ -4,7 +4,7 @@ import { reportedMargin } from '../margin.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
 import { DAEMON_STOPPED } from '../qdevice.ts'
 import { awayOnPurpose } from './node-rules.ts'
-import { byBelievedView, type Held, type Rule, type Scene } from './rule.ts'
+import { byBelievedView, type Held, nodeOutcome, type Rule, type Scene } from './rule.ts'
 
 const CLUSTER = ''
 
@@ -20,22 +20,28 @@ const quorumLost: Rule = {
         {
           subject: CLUSTER,
           sentence: `Cluster ${model.cluster} has no quorum, according to ${who}. Nothing can be changed or started, and nodes with active HA reset themselves.`,
-          rests: without.every(({ node }) => hasJustBooted(model, node)) ? 'The nodes have just booted.' : undefined,
+          suppressedBy: without.every(({ node }) => hasJustBooted(model, node))
+            ? 'The nodes have just booted.'
+            : undefined,
         },
       ]
     }
     return without.map(({ node, sees }) => ({
       subject: node,
       sentence: `${node} has lost quorum: ${seeing(node, sees)}. ${fate(model, node)}`,
-      rests: hasJustBooted(model, node) ? `${node} has just booted.` : undefined,
+      suppressedBy: hasJustBooted(model, node) ? `${node} has just booted.` : undefined,
     }))
   },
   isKnown: ({ model }, subject) =>
     subject === CLUSTER
       ? model.trusted
       : model.agreement.views[subject]?.standing === 'fresh' || (model.trusted && isAway(model, subject)),
-  over: (subject) =>
-    subject === CLUSTER ? 'The cluster has quorum again.' : `${subject} has quorum again, or is offline.`,
+  over: (subject, scene) =>
+    subject === CLUSTER
+      ? 'The cluster has quorum again.'
+      : nodeOutcome(({ name, standing }) =>
+          standing === 'fresh' ? `${name} has quorum again.` : `${name} is now offline.`,
+        )(subject, scene),
 }
 
 /** After a boot, the API of a node responds before corosync has found the other nodes. */
@@ -77,12 +83,15 @@ const marginZero: Rule = {
         subject: CLUSTER,
         sentence: `Cluster ${scene.model.cluster} loses quorum if one more node fails: ${votes}.`,
         // An operator who reboots the nodes one by one already knows about the reduced margin.
-        rests: away.length === 0 ? qdeviceAwayOnPurpose(scene) : allOnPurpose(away, scene),
+        suppressedBy: away.length === 0 ? qdeviceAwayOnPurpose(scene) : allOnPurpose(away, scene),
       },
     ]
   },
   isKnown: byBelievedView,
-  over: () => 'The cluster can survive a node failure again, or all its votes are present.',
+  over: (_subject, { model }) =>
+    (reportedMargin(model)?.survivesFailures ?? 0) > 0
+      ? 'The cluster can survive a node failure again.'
+      : 'All votes are present, but the cluster is too small to survive a node failure.',
 }
 
 function isAllOfTwo({ qdevice, missingVotes }: QuorumMargin, nodes: readonly NodeModel[]): boolean {
@@ -108,12 +117,13 @@ const qdeviceDown: Rule = {
       {
         subject: CLUSTER,
         sentence: `${qdevice.node} has no connection to the QDevice${host === undefined ? '' : ` at ${host}`}: ${firstWords(words)}. ${effect}`,
-        rests: qdeviceAwayOnPurpose(scene),
+        suppressedBy: qdeviceAwayOnPurpose(scene),
       },
     ]
   },
   isKnown: ({ model: { qdevice, trusted } }) => trusted && qdevice?.fresh === true && qdevice.value.state !== 'unknown',
-  over: () => 'The QDevice is connected again, or is no longer configured.',
+  over: (_subject, { model }) =>
+    model.qdevice?.value.state === 'none' ? 'The QDevice is no longer configured.' : 'The QDevice is connected again.',
 }
 
 /** A node stops corosync-qdevice early in its shutdown, and reconnects only some time after it boots. */
@@ -161,7 +171,7 @@ const viewsDisagree: Rule = {
       {
         subject: CLUSTER,
         sentence: [...(agreement.splitBrain === undefined ? [] : [agreement.splitBrain]), ...sentences].join(' '),
-        rests: isJoining ? 'A node that has just booted is joining.' : undefined,
+        suppressedBy: isJoining ? 'A node that has just booted is joining.' : undefined,
       },
     ]
   },
@@ -185,7 +195,7 @@ const viewStale: Rule = {
       return [
         {
           subject: CLUSTER,
-          sentence: `No node of cluster ${model.cluster} reports its status. Everything that depends on it, such as power cycles, is held back.`,
+          sentence: `No node of cluster ${model.cluster} reports its status. Power cycles and other actions that depend on it are blocked.`,
         },
       ]
     }
@@ -196,15 +206,18 @@ const viewStale: Rule = {
         return {
           subject: node.name,
           sentence: `${node.name} is online in cluster ${model.cluster}, but its API does not report its status${whyNotResponding(node, model)}`,
-          rests: onPurpose ? `${node.name} is being shut down on purpose.` : undefined,
+          suppressedBy: onPurpose ? `${node.name} is being shut down on purpose.` : undefined,
         }
       })
   },
   isKnown: ({ model }, subject) => (subject === CLUSTER ? isAsked(model) : model.trusted),
-  over: (subject) =>
-    subject === CLUSTER
-      ? 'The cluster reports its status again.'
-      : `${subject} reports its status again, or is offline.`,
+  over(subject, scene) {
+    if (subject === CLUSTER) return 'The cluster reports its status again.'
+    return nodeOutcome(({ name, online, standing }) => {
+      if (standing === 'fresh' || standing === 'no-quorum') return `${name} reports its status again.`
+      return online === true ? `${name} is no longer polled.` : `${name} is now offline.`
+    })(subject, scene)
+  },
 }
 
 /** Reports whether a node has an endpoint that is not responding. Nodes without an endpoint are not polled. */

@@ -4,7 +4,8 @@ import type { RebootVerdict } from '../../reboots/types.ts'
 import type { At } from '../../time.ts'
 import type { BootMemory } from '../boots.ts'
 import type { StopSigns } from '../clean-stops.ts'
-import type { ClusterModel, GuestModel } from '../model-types.ts'
+import { guestName } from '../guest-duty.ts'
+import type { ClusterModel, GuestModel, NodeModel } from '../model-types.ts'
 
 /** Information about the cluster from other components. A missing field means that nothing is known. */
 export type Clues = {
@@ -34,7 +35,7 @@ export type Held = {
   /** Additional labels that cannot be derived from the subject. */
   readonly labels?: Labels
   /** The reason to suppress a new alert, such as a running backup. An alert that is already firing continues. */
-  readonly rests?: string
+  readonly suppressedBy?: string
   /** Identifies the occurrence. A new value makes the alert fire again even if it never resolved. */
   readonly episode?: string
 }
@@ -48,8 +49,8 @@ export type Rule = {
    * return. If there is none, the alert stays unchanged.
    */
   isKnown(scene: Scene, subject: string): boolean
-  /** Describes how the alert ended. */
-  over(subject: string): string
+  /** Describes how the alert ended. It is called only if `isKnown` is true. */
+  over(subject: string, scene: Scene): string
 }
 
 /** The `isKnown` function for rules that depend only on the trusted view. */
@@ -66,4 +67,21 @@ export function guestWith({ guests }: ClusterModel, id: string): GuestModel | un
  */
 export function knowsGuests({ model }: Scene): boolean {
   return model.trusted && model.sections.resources?.fresh === true
+}
+
+/** Builds the `over` function of a guest alert. `describe` is called only if the guest still exists. */
+export function guestOutcome(describe: (name: string, guest: GuestModel) => string): Rule['over'] {
+  return (id, scene) => {
+    const guest = guestWith(scene.model, id)
+    if (guest !== undefined) return describe(guestName(guest), guest)
+    return knowsGuests(scene) ? `Guest ${id} was removed.` : `The problem with guest ${id} is no longer reported.`
+  }
+}
+
+/** Builds the `over` function of a node alert. `describe` is called only if the node is still in the cluster. */
+export function nodeOutcome(describe: (node: NodeModel, scene: Scene) => string): Rule['over'] {
+  return (name, scene) => {
+    const node = scene.model.nodes.find((each) => each.name === name)
+    return node?.nodeId === undefined ? `${name} was removed from the cluster.` : describe(node, scene)
+  }
 }

@@ -17,6 +17,15 @@ function ofSubject({ storages }: ClusterModel, subject: string): readonly Storag
 const where = ({ storage, node, shared }: StorageModel) =>
   shared ? `Shared storage ${storage}` : `Storage ${storage} on ${node}`
 
+/** Builds the `over` function of a storage alert. `recovered` describes a storage that is active. */
+function storageOutcome(recovered: string): Rule['over'] {
+  return (subject, { model }) => {
+    const storages = ofSubject(model, subject)
+    if (storages.length === 0) return `Storage ${subject} is no longer enabled.`
+    return `Storage ${subject} is ${storages.some(({ active }) => active === true) ? recovered : 'inactive'}.`
+  }
+}
+
 const storageFull: Rule = {
   name: 'PveStorageFull',
   holding({ model: { storages } }) {
@@ -30,7 +39,7 @@ const storageFull: Rule = {
     return [...full.values()]
   },
   isKnown: ({ model }, subject) => isReported(model, subject),
-  over: (storage) => `${storage} is less than 90 % full.`,
+  over: storageOutcome('no longer over 90 % full'),
 }
 
 const storageInactive: Rule = {
@@ -46,12 +55,12 @@ const storageInactive: Rule = {
         ? `Shared storage ${each.storage} is inactive on every responding node.`
         : `Storage ${each.storage} is inactive on ${each.node}.`
       const those = everywhere ? ofSubject(model, each.storage) : [each]
-      held.set(subject, { subject, sentence, rests: resting(each, those, scene) })
+      held.set(subject, { subject, sentence, suppressedBy: resting(each, those, scene) })
     }
     return [...held.values()]
   },
   isKnown: ({ model }, subject) => isReported(model, subject),
-  over: (storage) => `${storage} is active, or no longer enabled.`,
+  over: storageOutcome('active again'),
 }
 
 /** A file server or a slowly imported pool may come up after the node, and is given this long to do so. */

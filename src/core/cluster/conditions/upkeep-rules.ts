@@ -1,7 +1,7 @@
-import { list } from '../../phrase.ts'
+import { list, spell } from '../../phrase.ts'
 import type { ClusterModel, NodeModel } from '../model-types.ts'
 import type { ApiFailure } from '../types.ts'
-import type { Held, Rule } from './rule.ts'
+import { type Held, nodeOutcome, type Rule } from './rule.ts'
 
 /** Returns a condition for each node for which `say` returns a sentence. */
 function ofNodes(nodes: readonly NodeModel[], say: (node: NodeModel) => string | undefined): Held[] {
@@ -30,7 +30,7 @@ const rebootRequired: Rule = {
         : undefined,
     ),
   isKnown: knows('updates'),
-  over: (node) => `${node} runs its newest kernel.`,
+  over: nodeOutcome(({ name }) => `${name} runs its newest kernel.`),
 }
 
 const updatesPending: Rule = {
@@ -44,7 +44,7 @@ const updatesPending: Rule = {
     }),
   isKnown: (scene, subject) =>
     knows('updates')(scene, subject) && nodeOf(scene.model, subject)?.updates?.value.pendingUnknown !== true,
-  over: (node) => `${node} has no pending updates.`,
+  over: nodeOutcome(({ name }) => `${name} has no pending updates.`),
 }
 
 /** The tolerated clock skew. Clocks are reported in whole seconds, and requests take time. */
@@ -60,14 +60,14 @@ const timeSkew: Rule = {
     return ofNodes(reported, ({ name, clockOffsetS = 0 }) => {
       const off = clockOffsetS - middle
       if (Math.abs(off) <= SKEW_S) return undefined
-      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${SKEW_S} s. Check its time service (chrony).`
+      return `The clock of ${name} is ${off > 0 ? 'ahead of' : 'behind'} the others by more than ${spell(SKEW_S * 1000)}. Check its time service (chrony).`
     })
   },
   isKnown: ({ model }, subject) => {
     const node = nodeOf(model, subject)
     return node === undefined ? model.trusted : node.clockOffsetS !== undefined
   },
-  over: (node) => `The clock of ${node} agrees with the others.`,
+  over: nodeOutcome(({ name }) => `The clock of ${name} agrees with the others.`),
 }
 
 export function median(numbers: readonly number[]): number {
@@ -95,7 +95,7 @@ const certificateExpiring: Rule = {
       return `On ${name}, certificate ${list(files)}. Renew with pvecm updatecerts or ACME.`
     }),
   isKnown: knows('certificates'),
-  over: (node) => `The certificates of ${node} are no longer about to expire.`,
+  over: nodeOutcome(({ name }) => `The certificates of ${name} are no longer about to expire.`),
 }
 
 /** The API failures that persist until an operator fixes them. */
