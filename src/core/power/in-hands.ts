@@ -25,7 +25,7 @@ const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | u
   return targets.size === 0 ? undefined : targets
 })
 
-function isTakenOver(host: HostPolicy, targets: ReadonlySet<string>): boolean {
+export function isTakenOver(host: HostPolicy, targets: ReadonlySet<string>): boolean {
   if (targets.has(host.name) || targets.has('*')) return true
   return host.levels.some((level) => level.some((ref) => targets.has(`${OUTLET}${outletKey(ref)}`)))
 }

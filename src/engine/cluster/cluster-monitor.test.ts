@@ -151,7 +151,7 @@ describe('alerts', () => {
     expect(update).toMatchObject({
       labels: { cluster: 'home', guest: 'qemu/100', severity: 'critical' },
       annotations: {
-        summary: 'qemu/100 in cluster home is down but should be running',
+        summary: 'g100 (qemu/100) in cluster home is down but should be running',
         description: 'g100 (qemu/100) is stopped on pve2, although it is set to start at boot.',
         runbook_url: 'docs/runbook.md#pveguestdown',
       },
