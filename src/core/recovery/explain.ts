@@ -1,8 +1,9 @@
 import type { GuardCode } from '../codes.ts'
 import { refusalsFor, wordOfEveryGuard } from '../guards/evaluate.ts'
 import type { UnresponsiveHosts } from '../guards/guard.ts'
+import { BLOCKED_BECAUSE } from '../guards/reasons.ts'
 import { unresponsiveHosts } from '../guards/storm.ts'
-import { count, spell } from '../phrase.ts'
+import { count, list, spell } from '../phrase.ts'
 import { hostOf, operationOn } from '../power/arbiter.ts'
 import type { Evidence, Verdict } from '../state/features/evidence.ts'
 import { outletList, type PowerOperation } from '../state/features/power.ts'
@@ -80,9 +81,9 @@ function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] 
   }
   const refusals = refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state))
   if (refusals.length === 0) return { sentence: 'It is about to be power-cycled.', at: now }
-  const codes = refusals.map(({ code }) => code).join(', ')
+  const reasons = list([...new Set(refusals.map(({ code }) => BLOCKED_BECAUSE[code]))])
   return {
-    sentence: `It is not power-cycled while this holds: ${codes}. The guards are checked again every round.`,
+    sentence: `${host.name} will not be power-cycled because ${reasons}. This is checked again every round.`,
     at: nextRound,
   }
 }
