@@ -120,8 +120,13 @@ export async function setByHand(site: Site, setting: Setting, forMs?: number): P
   site.coverage.acted(`${what} by hand`)
   if (forMs === undefined) return
   await site.sleep(forMs)
-  if (!isQuiet(site) || !judge.settings().includes(setting)) return
-  judge.byHand.delete(setting)
+  takeBack(site, setting)
+}
+
+/** A setting that is no longer there stays on the judge's list, which then reports it. */
+export function takeBack(site: Site, setting: Setting): void {
+  const { judge } = site
+  if (!isQuiet(site) || !judge.settings().includes(setting) || !judge.byHand.delete(setting)) return
   if (setting.startsWith('HA')) judge.mishap()
   turn(site, setting, false)
 }

@@ -129,6 +129,9 @@ async function tidyUp(site: Site): Promise<void> {
   }
   const state = site.watchdog.daemon?.state()
   const run = state && liveRun(state)
+  if (run?.waiting?.code === 'ha-disarmed') {
+    for (const mode of ['freeze', 'ignore'] as const) episodes.takeBack(site, `HA disarmed (${mode})`)
+  }
   if (run?.paused !== undefined) {
     await site.ask('updates abort', (daemon) => daemon.updates()?.order({ order: 'abort', by: episodes.BY }))
   }
