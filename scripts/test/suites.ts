@@ -48,7 +48,7 @@ export const DEEP: Readonly<Record<string, Readonly<Record<string, string>>>> = 
   'test/peers/guest-watchdog.test.ts': { GUEST_SYSTEMD: '1' },
   'test/peers/updates/boot-loaders.test.ts': { BOOT_LOADERS: '1' },
   'test/power-devices/kasa/recordings.test.ts': { KASA_FIXTURES: join(root, '.cache/python-kasa/tests/fixtures') },
-  'test/sim/together/nights.test.ts': { TOGETHER_NIGHTS: '60' },
+  'test/sim/together/nights.test.ts': { TOGETHER_NIGHTS: '67' },
 }
 
 export const matches = (file: string, patterns: readonly string[]) => patterns.some((one) => matchesGlob(file, one))

@@ -180,10 +180,11 @@ export class UpsService {
 
 /**
  * The plan must see a `noout` that a person has just set, or it would take the flag for its own and clear it later. Ceph is
- * left out once a node is down, because it may then take long to answer.
+ * left out once the plan has shut a node down, because it may then take long to answer.
  */
 function sectionsInOutage(state: State, cluster: string): readonly Section[] {
   const site = state.powerSites[cluster]
-  const readsCeph = site?.ceph === true && site.trusted && site.nodes.every(({ online }) => online)
+  const hosts = Object.values(liveOutage(state)?.hosts ?? {})
+  const readsCeph = site?.ceph === true && site.trusted && hosts.every(({ shutdownAt }) => shutdownAt === undefined)
   return readsCeph ? ['resources', 'ha', 'ceph'] : ['resources', 'ha']
 }
