@@ -4,10 +4,10 @@ import type { DeviceQueues } from './device-queues.ts'
 import type { Engine } from './engine.ts'
 import { feedingOutlets } from './unlisted-outlets.ts'
 
-/** Taking in what the looks have found may use so much of the time: one part of so many. */
+/** After processing check results, the loop pauses for this multiple of the time that the processing took. */
 const REST = 20
 
-/** Looks at each power device from time to time, so that a broken one is known before it is needed. */
+/** Checks each power device periodically, so that a broken one is noticed before it is needed. */
 export class DeviceChecks {
   readonly #engine: Engine
   readonly #clock: Clock
@@ -17,7 +17,10 @@ export class DeviceChecks {
   #found: DeviceLook[] = []
   #isHandingOver = false
 
-  /** `isOwed`: an outlet of the device may be off because of us, and no operation says so yet. */
+  /**
+   * `isOwed` reports whether the watchdog may have left an outlet of the device off without a power operation recording
+   * that yet.
+   */
   constructor(engine: Engine, clock: Clock, queues: DeviceQueues, isOwed: (device: string) => boolean = () => false) {
     this.#engine = engine
     this.#isOwed = isOwed
@@ -37,7 +40,7 @@ export class DeviceChecks {
     this.#closing.abort()
   }
 
-  /** A device that a power operation is using is left to the operation: its own commands show how it is. */
+  /** Checks one device, unless a power operation is using it. The operation's own commands reveal its state. */
   async #check(device: string): Promise<void> {
     if (this.#isOwed(device) || this.#inUse(device)) return
     const look = await this.#queues.look(device, feedingOutlets(this.#engine.state.policy, device))
@@ -52,8 +55,8 @@ export class DeviceChecks {
   }
 
   /**
-   * At once where a decision is quick. With thousands of hosts it is not, and thousands of devices answer one by one: what
-   * is found while the last decision is rested from goes into the next together.
+   * Passes the results to the engine. With thousands of hosts a decision is slow and devices respond one by one, so the
+   * results that arrive during the pause after one decision are batched into the next.
    */
   async #handOver(): Promise<void> {
     if (this.#isHandingOver) return
@@ -73,7 +76,7 @@ export class DeviceChecks {
   }
 
   #inUse(device: string): boolean {
-    // Without a leader no operation moves on, and only a look shows what has become of it.
+    // Without a leader, operations make no progress, so only a check can reveal the device's state.
     if (this.#engine.state.roundNow.now?.pair?.role === 'detached') return false
     return Object.values(this.#engine.state.intents).some(({ legs }) => legs.some(({ ref }) => ref.device === device))
   }

@@ -13,31 +13,31 @@ import {
 } from '../ports/power-device.ts'
 import { withUnlisted } from './unlisted-outlets.ts'
 
-/** What a look at a whole device found. */
+/** The result of checking a whole device. */
 export type Look = Result<
   {
     identity: { readonly deviceId: string; readonly model: string }
     readings: Readonly<Record<string, Reading>>
-    /** The device has no other outlets than these. */
+    /** True if the readings cover every outlet of the device. */
     areAll: boolean
   },
   CodedFailure
 >
 
-/** Drivers end by themselves, long before this: one that does not must not keep an ON waiting for ever. */
+/** A last-resort timeout. Drivers time out much earlier, but a stuck one must not block an ON forever. */
 export const CALL_LIMIT_MS = 900_000
 const DRIVER_FAILED = 'driver-failed'
 
 /**
- * Speaks to the power devices: one call at a time a device, commands before looks. A look that is under way when a
- * command comes is ended, so that the command leaves at once.
+ * Serializes the calls to each power device, and gives commands priority over checks. A check in progress is aborted
+ * when a command arrives, so that the command is sent at once.
  */
 export class DeviceQueues {
   readonly #devices: Map<string, PowerDevice>
   readonly #clock: Clock
   readonly #tails = new Map<string, Promise<unknown>>()
   readonly #looks = new Map<string, AbortController>()
-  /** The OFFs that are under way. */
+  /** The OFF commands that are in flight. */
   readonly #offs = new Set<{ readonly isWanted: () => boolean; readonly end: AbortController }>()
   readonly #commands = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
@@ -51,7 +51,10 @@ export class DeviceQueues {
     return [...this.#devices.keys()]
   }
 
-  /** Runs one command and says what came of it. `permit` is asked when its turn has come. Never rejects. */
+  /**
+   * Runs one command and returns its result. `permit` is called when the command reaches the front of the queue. Never
+   * rejects.
+   */
   run(command: Command, isWanted: () => boolean, permit?: () => Promise<Permit>): Promise<CommandResult> {
     const device = this.#devices.get(command.ref.device)
     if (device === undefined) {
@@ -69,7 +72,7 @@ export class DeviceQueues {
       }
       return this.#carryOut(device, command, isWanted)
     })
-    // A driver that throws is an internal error; its command may still have left.
+    // A driver that throws has an internal error, but the command may still have been sent.
     const result = mine.catch((error: unknown): CommandResult => {
       return { outcome: 'ambiguous', code: DRIVER_FAILED, sentence: driverFailed(device.name, error) }
     })
@@ -77,7 +80,7 @@ export class DeviceQueues {
     return result.finally(() => this.#commands.delete(result))
   }
 
-  /** Resolves once no command is under way, nor one that followed at once, or when `signal` aborts. */
+  /** Resolves once all commands have finished, including any that follow immediately, or when `signal` aborts. */
   async commandsDone(signal: AbortSignal): Promise<void> {
     const aborted = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
     while (this.#commands.size > 0 && !signal.aborted) {
@@ -86,14 +89,16 @@ export class DeviceQueues {
     }
   }
 
-  /** Ends each OFF under way that nobody wants any more: one of a fence agent may take a minute to land. */
+  /**
+   * Aborts every OFF in flight that is no longer wanted. With a fence agent, an OFF can take a minute to take effect.
+   */
   endUnwanted(): void {
     for (const off of this.#offs) if (!off.isWanted()) off.end.abort()
   }
 
   /**
-   * How long a command may still take to leave, in milliseconds of the command's clock. By the wall clock, too: the
-   * monotonic one does not count while the machine is suspended.
+   * Returns the time left to send a command, in milliseconds of the command's clock. The wall clock is checked too,
+   * because the monotonic clock stops while the machine is suspended.
    */
   #leftMs({ sendBefore }: Command): number {
     const now = this.#clock.now()
@@ -105,7 +110,7 @@ export class DeviceQueues {
     const off = { isWanted, end: new AbortController() }
     this.#offs.add(off)
     if (this.#closing.signal.aborted) off.end.abort()
-    // Devices live in real time, whatever the pace of the clock.
+    // Devices run in real time, even if the clock is scaled.
     const withinMs = Math.min(OFF_LEAVES_WITHIN_MS, this.#leftMs(command) / this.#clock.pace)
     try {
       return this.#reading(await device.turnOff(command.ref.outlet, off.end.signal, withinMs, command.armSeconds))
@@ -114,7 +119,7 @@ export class DeviceQueues {
     }
   }
 
-  /** Identity and readings of a whole device. Never rejects. */
+  /** Reads the identity and all outlets of a device. Never rejects. */
   look(name: string, wanted: readonly string[] = []): Promise<Look> {
     const device = this.#devices.get(name)
     if (device === undefined) {
@@ -144,7 +149,7 @@ export class DeviceQueues {
     return { ok: true, identity: { deviceId, model }, readings, areAll: device.listsAll === true }
   }
 
-  /** Adds devices and replaces those of the same name; answers the replaced ones, to be closed by the caller. */
+  /** Adds devices, replacing those with the same name. Returns the replaced devices, which the caller must close. */
   replace(devices: readonly PowerDevice[]): PowerDevice[] {
     const replaced: PowerDevice[] = []
     for (const device of devices) {

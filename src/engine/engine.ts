@@ -27,25 +27,28 @@ export type EngineParts = {
   readonly probing: Probing
   readonly queues: DeviceQueues
   readonly actions?: Pick<Actions, 'run'>
-  /** Answers undefined until rolling updates are configured and loaded. */
+  /** Returns undefined until rolling updates are configured and loaded. */
   readonly updates?: () => UpdatesPart | undefined
   /** Sends one magic packet. Never rejects. */
   readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result> | undefined
-  /** Missing on an instance that runs alone. */
+  /** Undefined on a standalone instance. */
   readonly leadership?: Leadership
   readonly state: State
-  /** Reported after its commit, or after the failure to commit it. */
+  /** Called with each event after its commit, even if the commit failed. */
   readonly onEvents: (event: Event) => void
   /**
-   * What goes to the alerts' inbox, after its commit (`committed`: it is there) or after the failure to commit it. What
-   * failed comes once more with `committed` when the disk has taken it. Must not throw.
+   * Called with the alerts for the inbox after their commit. If the commit failed, `committed` is false, and the alerts
+   * are passed again once they have been stored. It must not throw.
    */
   readonly onIncoming?: (incoming: readonly Incoming[], committed: boolean) => void
 }
 
 const STORE_RETRY_MS = 5_000
 
-/** observe -> decide -> commit -> act. Inputs are taken one by one; each is decided on in one synchronous step. */
+/**
+ * The main control loop: observe, decide, commit, act. It processes inputs one at a time, each in a single synchronous
+ * step.
+ */
 export class Engine {
   readonly #parts: EngineParts
   readonly #memory: Memory
@@ -88,7 +91,7 @@ export class Engine {
     this.feed({ kind: 'started', breadcrumbs, storeLost, unreadBreadcrumbs })
   }
 
-  /** Takes an input in; if it comes while another is being decided on, right after that one. */
+  /** Processes an input. If another input is being processed, this one is queued behind it. */
   feed(input: Input): void {
     this.#inbox.push(input)
     if (this.#deciding) return
@@ -107,7 +110,8 @@ export class Engine {
     const before = this.state
     this.feed({ kind: 'service-changes', changes })
     if (this.#memory.hasCommitted(changes)) return true
-    // Memory would commit the rows once the disk recovers, and so carry out a request that the service has refused.
+    // Undo the change. Otherwise the rows would be committed once the disk recovers, which would execute a request that
+    // the service has refused.
     const undo = changes.map(({ collection, key }) => ({ collection, key, value: before[collection][key] }))
     this.feed({ kind: 'service-changes', changes: undo as ServiceChange[] })
     return false
@@ -117,7 +121,7 @@ export class Engine {
     return this.#ask({ kind: 'operator', order })
   }
 
-  /** Only once `updates` is there, which answers it. */
+  /** Submits an update order. Only call it once `updates` is loaded, because that part produces the response. */
   orderUpdate(order: UpdateOrder): Promise<OrderAnswer> {
     return this.#ask({ kind: 'update-order', order })
   }
@@ -143,7 +147,7 @@ export class Engine {
     this.feed({ kind: 'configured', policy, moved })
   }
 
-  /** Resolves once nothing that we cut is still without power, or when `signal` aborts. */
+  /** Resolves once every outlet that the watchdog is power-cycling is on again, or when `signal` aborts. */
   async stop(signal: AbortSignal): Promise<void> {
     const { leadership } = this.#parts
     this.feed({ kind: 'stopping' })
@@ -176,7 +180,7 @@ export class Engine {
     const decision = leadership?.decide(this.state, input, now, slice) ?? decide(this.state, input, now, slice)
     const before = this.#memory.settled
     const { outcome, incoming } = this.#memory.take(decision)
-    // The reserve has no room for the row of a power failure, which holds a postponement.
+    // A postponement is stored in the power failure row, which is too large for the reserve.
     const isPostponement = input.kind === 'operator' && input.order.order === 'postpone'
     const isLost = !outcome.ok && isStandingOrder(input) && (isPostponement || !this.#memory.reserve(decision))
     this.#parts.queues.endUnwanted()
@@ -215,7 +219,10 @@ export class Engine {
     }
   }
 
-  /** With several instances an order is accepted only once a successor would know of it. */
+  /**
+   * Responds to an order. With several instances, the order is only confirmed once it has been replicated for a
+   * successor.
+   */
   async #answer(answer: OrderAnswer): Promise<void> {
     const resolve = this.#answers.shift()
     const { leadership } = this.#parts
@@ -223,14 +230,20 @@ export class Engine {
     resolve?.(copied?.ok === false ? notCopied(copied) : answer)
   }
 
-  /** Answers whether the term of now still lasts. Ids are used again by other leaders, so a later result means nothing. */
+  /**
+   * Returns a function that reports whether the current term is still running. Other leaders reuse IDs, so a result
+   * from an earlier term must be ignored.
+   */
   #inTerm(): () => boolean {
     const { leadership } = this.#parts
     const term = leadership?.term
     return () => leadership?.term === term
   }
 
-  /** Towards OFF nothing leaves that is not on disk. ON waits for no disk: what is off is already owed. */
+  /**
+   * Sends a command. A command that can cut power is only sent if it was committed. An ON does not wait for the disk,
+   * because an outlet that is off must be switched on in any case.
+   */
   #command(command: Command, committed: boolean): void {
     const cuts = command.op === 'off' || command.op === 'arm'
     const refused = cuts ? this.#mayNotCut(command, committed) : undefined
@@ -242,7 +255,9 @@ export class Engine {
     void running.then((result) => isInTerm() && this.feed({ kind: 'command-result', command: command.id, result }))
   }
 
-  /** A power operation may turn back while its OFF waits behind another call to the device, or is under way. */
+  /**
+   * Reports whether a command is still wanted. A power operation can be aborted while its OFF is queued or in flight.
+   */
   #isStillWanted({ id, intent: operationId, leg, op }: Command): boolean {
     const operation = this.state.intents[operationId]
     const mine = operation?.legs[leg]
@@ -276,7 +291,7 @@ export class Engine {
     )
   }
 
-  /** What a plan does not have on disk is not begun: a restart would not know of it. */
+  /** Runs an action only if it was committed, because a restarted process would not know about it otherwise. */
   async #action(action: PlanAction | UpdateAction, committed: boolean): Promise<void> {
     const isInTerm = this.#inTerm()
     const result: ActionResult = !committed
@@ -292,7 +307,7 @@ export class Engine {
     return actions?.run(action) ?? notDone('not-configured', 'Nothing is configured that could carry out this action.')
   }
 
-  /** Like an ON, it waits for no disk. */
+  /** Sends a magic packet. Like an ON, it does not depend on a successful commit. */
   async #wakeOnLan(host: string, to: WakeOnLan): Promise<void> {
     const { leadership } = this.#parts
     if (leadership !== undefined && !(await leadership.permit()).ok) return
@@ -336,12 +351,15 @@ export class Engine {
   }
 }
 
-/** Whether the input is an order whose result has to last, unlike a switch, which is carried out or refused now. */
+/**
+ * Reports whether the input is an order with a lasting effect, unlike a switch order, which is executed or refused at
+ * once.
+ */
 function isStandingOrder(input: Input): boolean {
   return input.kind === 'update-order' || (input.kind === 'operator' && input.order.order !== 'switch')
 }
 
-/** Adds to an accepting answer that the order is obeyed but held in memory only. */
+/** Adds a warning to a successful response that the order is in effect but only held in memory. */
 function notStored(effect: Effect): Effect {
   if (effect.kind !== 'answer' || !effect.ok) return effect
   const sentence = `${effect.sentence} This is in effect but not stored, because the state cannot be written. Free space on its disk; if the watchdog restarts before that, repeat the command.`

@@ -5,23 +5,31 @@ import type { At } from '../core/time.ts'
 import type { Histories, HostSample, ProbeStat, Replies } from '../ports/daemon.ts'
 
 export const MAX_HISTORY_ROUNDS = 720
-/** Of all hosts together, at 12 bytes each: a large site keeps fewer rounds instead of more memory. */
+/**
+ * The limit for all hosts together, at 12 bytes per sample. A large site keeps fewer rounds rather than using more
+ * memory.
+ */
 export const MAX_HISTORY_SAMPLES = 72_000
 
-/** Stored by position. Zero, with which a new array is filled, says that the host was not watched then. */
+/**
+ * The values are stored by their index. Zero, the default of a new array, means that the host was not monitored in that
+ * round.
+ */
 const REPLIES: readonly (Replies | undefined)[] = [undefined, 'all', 'some', 'none', 'unknown']
-/** Replies, answer time and watts; NaN for what was not measured. */
+/** Each sample has three fields: replies, response time and watts. NaN means that a value was not measured. */
 const FIELDS = 3
 
 type Round = { readonly at: At; readonly values: Float32Array }
 
-/** The last rounds of every host, for people to look at. In memory only, and nothing is decided by it. */
+/**
+ * Keeps the recent rounds of every host for display. The data is only held in memory and does not affect any decision.
+ */
 export class HostHistories implements Histories {
   #hosts: readonly HostPolicy[] = []
   #offsets = new Map<string, number>()
   #rounds: Round[] = []
 
-  /** To be called once after each round. */
+  /** Records the current round. Call it once after each round. */
   record(state: State, stats: readonly ProbeStat[]): void {
     const round = state.roundNow.now
     if (round === undefined) return
@@ -77,7 +85,7 @@ export class HostHistories implements Histories {
   }
 }
 
-/** A probe that proves nothing, such as that of a BMC, replies for a dead host as well. */
+/** Probes that prove nothing are ignored. A BMC, for example, also replies when its host is dead. */
 function repliesOf(state: State, host: HostPolicy): Replies {
   const latest = state.hostsNow[host.name]?.latest ?? {}
   const said = host.channels.filter(({ proves }) => proves !== 'none').map(({ name }) => latest[name]?.says)
@@ -97,7 +105,7 @@ function fastestReplies(stats: readonly ProbeStat[]): Map<string, number> {
   return fastest
 }
 
-/** Rounded, since 32 bits turn 0.3 into 0.30000001. */
+/** Rounds a stored value, because a 32-bit float turns 0.3 into 0.30000001. */
 function measured(value = Number.NaN): number | undefined {
   return Number.isFinite(value) ? Math.round(value * 100) / 100 : undefined
 }

@@ -3,27 +3,30 @@ import { isDurable } from '../core/state/apply.ts'
 import type { Change, Decision, Event, State } from '../core/state/types.ts'
 import type { CommitOutcome, Journal } from '../ports/journal.ts'
 
-/** How many events are kept in memory while the disk takes none. */
+/** The maximum number of events that are buffered while the disk is not writable. */
 const KEPT_EVENTS = 1_000
-/** The same for what goes to the alerts' inbox. */
+/** The maximum number of inbox alerts that are buffered while the disk is not writable. */
 const KEPT_INCOMING = 1_000
 
-/** What came of a commit, and what went to the alerts' inbox with it, or should have. */
+/** The result of a commit, with the inbox alerts that were part of it. */
 export type Taken = {
   readonly outcome: CommitOutcome
-  /** Committed: all that is on disk now and was not before. Otherwise: what this decision adds to what is owed. */
+  /**
+   * After a successful commit, all alerts that were newly stored. After a failure, the alerts that this decision added
+   * to the buffer.
+   */
   readonly incoming: readonly Incoming[]
 }
 
 /**
- * The state, in memory and on disk. While the disk takes nothing, memory goes on and what is owed to the disk is kept,
- * one entry a row; the caller must not begin anything meanwhile.
+ * Holds the state in memory and writes it to disk. While the disk is not writable, the in-memory state keeps advancing
+ * and the latest change of each row is buffered. The caller must not start new work during that time.
  */
 export class Memory {
   readonly #journal: Journal
   #state: State
   readonly #owed = new Map<string, Change>()
-  /** Keys of the owed rows that operators' orders have changed. */
+  /** The keys of the buffered rows that operator orders have changed. */
   readonly #ordered = new Set<string>()
   #owedEvents: Event[] = []
   #owedIncoming: readonly Incoming[] = []
@@ -37,19 +40,19 @@ export class Memory {
     return this.#state
   }
 
-  /** Whether everything that was decided is on disk. */
+  /** True if every decision has been written to disk. */
   get settled(): boolean {
     return this.#owed.size === 0 && this.#owedEvents.length === 0 && this.#owedIncoming.length === 0
   }
 
-  /** Whether the state holds exactly these rows, and none of them is still owed to the disk. */
+  /** Reports whether the state holds exactly these rows and all of them have been written to disk. */
   hasCommitted(changes: readonly Change[]): boolean {
     return changes.every(
       (change) => this.#state[change.collection][change.key] === change.value && !this.#owed.has(rowKey(change)),
     )
   }
 
-  /** Puts a decision on disk and then into memory. Memory takes it whether or not the disk did. */
+  /** Commits a decision and then applies it in memory, even if the commit failed. */
   take(decision: Decision): Taken {
     const taken = this.#commit(decision.changes.filter(isDurable), decision.events, decision.incoming)
     this.#state = decision.state
@@ -57,8 +60,8 @@ export class Memory {
   }
 
   /**
-   * Puts the rows of an order that the disk did not take into the journal's reserve, with those of earlier orders.
-   * Returns whether all of them survive a restart.
+   * Saves the rows of an order that could not be committed to the journal's reserve, along with those of earlier
+   * orders. Returns whether all of them will survive a restart.
    */
   reserve({ changes }: Decision): boolean {
     for (const change of changes.filter(isOrderRow)) this.#ordered.add(rowKey(change))
@@ -66,12 +69,12 @@ export class Memory {
     return rows.length === 0 || this.#journal.reserve?.(rows).ok === true
   }
 
-  /** The policy is configuration, not state: it is never written. */
+  /** Replaces the policy. It is configuration rather than state, so it is never written to disk. */
   setPolicy(policy: State['policy']): void {
     this.#state = { ...this.#state, policy }
   }
 
-  /** Tries again what the disk did not take. */
+  /** Retries the buffered writes. */
   retry(): Taken {
     return this.#commit([], [], [])
   }
@@ -103,13 +106,16 @@ function rowKey({ collection, key }: Change): string {
 
 const ORDERED: ReadonlySet<string> = new Set(['updateRuns', 'hosts', 'pins', 'meta'])
 
-/** A request to switch power is left out: it must not outlive the power operation that was never stored. */
+/**
+ * Reports whether a row belongs in the reserve. Requests to switch power are excluded, because they must not outlive a
+ * power operation that was never stored.
+ */
 function isOrderRow(change: Change): boolean {
   if (change.collection !== 'claims') return ORDERED.has(change.collection)
   return change.value === undefined || change.value.goal === 'hands-off'
 }
 
-/** Where there is too much, notes go first: they only say more about what fires. */
+/** Trims the alert buffer. Notes are dropped first, because they only add detail to firing alerts. */
 function bounded(incoming: readonly Incoming[]): readonly Incoming[] {
   if (incoming.length <= KEPT_INCOMING) return incoming
   return incoming.filter(({ kind }) => kind !== 'note').slice(-KEPT_INCOMING)

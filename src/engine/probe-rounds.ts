@@ -18,14 +18,14 @@ export type RoundTarget = {
 type Changeable<T> = { -readonly [K in keyof T]: T[K] }
 type Stat = Changeable<Omit<ProbeStat, 'last'>> & { last?: Changeable<NonNullable<ProbeStat['last']>> }
 
-/** Made once, not in each round: what its probe is handed, and what is counted of it. */
+/** The request and the counters of one target. They are created once and reused in every round. */
 type Prepared = { readonly of: string; readonly asked: ProbeTarget; readonly stat: Stat }
 type Kind = { readonly kind: string; readonly targets: readonly Prepared[]; readonly asked: readonly ProbeTarget[] }
 
-/** How much longer than its deadline a probe may take before it counts as broken. */
+/** The time by which a probe may exceed its deadline before it counts as broken. */
 const OVERTIME_MS = 500
 
-/** Asks all targets of a round together, one call a probe kind, and turns the answers into evidence. */
+/** Probes all targets of a round concurrently, with one call per probe kind, and converts the results into evidence. */
 export class ProbeRounds implements Probing {
   readonly #targets: readonly Prepared[]
   readonly #kinds: readonly Kind[]
@@ -55,7 +55,7 @@ export class ProbeRounds implements Probing {
     const wanted = hosts === undefined ? undefined : new Set(hosts)
     const kinds = wanted === undefined ? this.#kinds : kindsOf(this.#targets.filter(({ of }) => wanted.has(of)))
     const evidence = await Promise.all(kinds.map((kind) => this.#askKind(kind, round, deadlineMs, signal)))
-    // `flat` takes many times as long.
+    // `concat` is used because `flat` is many times slower.
     return ([] as Evidence[]).concat(...evidence)
   }
 
@@ -74,7 +74,7 @@ export class ProbeRounds implements Probing {
     signal: AbortSignal,
   ): Promise<Evidence[]> {
     const sentAt = this.#clock.now()
-    // Probes wait in real time, whatever the pace of the clock.
+    // Probes wait in real time, even if the clock is scaled.
     const answers = await this.#answersOf(kind, asked, deadlineMs / this.#clock.pace, signal)
     const receivedAt = this.#clock.now()
     return targets.map(({ of: host, stat }, at): Evidence => {
@@ -87,7 +87,10 @@ export class ProbeRounds implements Probing {
     })
   }
 
-  /** A probe that throws or outlasts its deadline is broken; it must not hold up the other kinds. */
+  /**
+   * Runs one probe kind. A probe that throws or misses its deadline counts as broken and does not delay the other
+   * kinds.
+   */
   async #answersOf(
     kind: string,
     targets: readonly ProbeTarget[],
@@ -103,7 +106,8 @@ export class ProbeRounds implements Probing {
       }
       giveUp.signal.addEventListener('abort', begin, { once: true })
     })
-    // By hand: what AbortSignal.any makes of a signal that lives as long as the process would never be let go.
+    // The listener is managed by hand, because AbortSignal.any would leak memory on a signal that lives as long as the
+    // process.
     signal.addEventListener('abort', abort, { once: true })
     if (signal.aborted) abort()
     const timer = setTimeout(abort, deadlineMs + OVERTIME_MS)
@@ -132,14 +136,17 @@ function kindsOf(all: readonly Prepared[]): Kind[] {
   return [...byKind].map(([kind, targets]) => ({ kind, targets, asked: targets.map(({ asked }) => asked) }))
 }
 
-/** One answer for each target. A probe may answer in any order, or leave some out. */
+/** Returns one result per target, in target order. A probe may return its results in any order or omit some. */
 function inOrderOf(targets: readonly ProbeTarget[], answers: readonly ProbeAnswer[]): readonly ProbeAnswer[] {
   if (answers.length === targets.length && targets.every(({ id }, at) => answers[at]?.id === id)) return answers
   const byId = new Map(answers.map((answer) => [answer.id, answer]))
   return targets.map(({ id }) => byId.get(id) ?? brokenProbe(id))
 }
 
-/** In place: a new object for each probe and round would outlive the young generation, only to be garbage in the old. */
+/**
+ * Updates the counters in place. A new object per probe and round would survive the young generation and become garbage
+ * in the old one.
+ */
 function count(stat: Stat, { says, durationMs, detail }: ProbeAnswer, at: Evidence['receivedAt']): void {
   stat.last ??= { at, says, durationMs, detail }
   stat.last.at = at

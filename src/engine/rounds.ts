@@ -6,18 +6,18 @@ export type RoundHealth = {
   readonly rounds: number
   readonly lateRounds: number
   readonly loopLagMs: number
-  /** Rounds in a row that should have started and could not, because the one before was not done. */
+  /** The number of consecutive rounds that were skipped because the previous one had not finished. */
   readonly lost: number
 }
 
-/** Rounds lost in a row after which the process ends itself, to be restarted by whoever supervises it. */
+/** After this many consecutive skipped rounds, the process exits so that its supervisor restarts it. */
 export const LOST_ROUNDS_LIMIT = 3
-/** A part of the interval within which every target has to be asked. */
+/** The fraction of the interval within which every target must be probed. */
 const DEADLINE_PART = 0.9
-/** How late a round may start before it counts as late, as a part of the interval. */
+/** A round counts as late if its start is delayed by more than this fraction of the interval. */
 const LATE_PART = 0.5
 
-/** Starts a round every interval, at fixed points; a round never overlaps the next. */
+/** Starts a probe round at a fixed interval. Rounds never overlap. */
 export class Rounds {
   readonly #engine: Engine
   readonly #clock: Clock
@@ -58,7 +58,8 @@ export class Rounds {
     while (!this.#closing.signal.aborted) {
       const { intervalMs } = this.#engine.state.policy
       this.#lagMs = Math.max(0, this.#clock.now().monoMs - dueMs)
-      // A process that stood still has not lost its rounds to a stuck probe; the core drops what it knew.
+      // After a stall of the whole process, the schedule restarts, because no stuck probe is to blame. The core
+      // discards its old evidence.
       if (this.#lagMs > intervalMs) dueMs = this.#clock.now().monoMs
       if (this.#lagMs > intervalMs * LATE_PART) {
         this.#late += 1

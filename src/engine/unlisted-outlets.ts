@@ -9,8 +9,8 @@ export function feedingOutlets(policy: Policy, device: string): string[] {
 }
 
 /**
- * Completes a device's list of outlets. Fence agents and commands may leave out an outlet, or list it without its state.
- * Each such outlet in `wanted` is read by itself, and is unknown if that fails.
+ * Completes a device's list of outlets. Fence agents and commands may omit an outlet or list it without its state. Each
+ * such outlet in `wanted` is read separately, and is unknown if that fails.
  */
 export async function withUnlisted(
   device: PowerDevice,

@@ -1,10 +1,10 @@
 import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 
-/** The longest single wait of a Node timer; a longer sleep is taken in parts. */
+/** The longest delay that a Node timer supports, rounded down. A longer sleep is split into parts. */
 const MAX_MS = 2_000_000_000
 
-/** One sleep until a point in time; a new one replaces the old. */
+/** A timer with a single deadline. Setting a new deadline replaces the old one. */
 export class WakeTimer {
   readonly #clock: Clock
   readonly #onWake: () => void

@@ -8,24 +8,27 @@ export type Identity = {
   readonly via: 'password' | 'token' | 'proxy' | 'openid'
 }
 
-/** Who may read and act on the HTTP port. */
+/** Controls who may read and act through the HTTP port. */
 export interface Access {
-  /** By the configuration in force. */
+  /** Returns the access settings of the current configuration. */
   settings(): { readonly read: 'local' | 'everybody' | 'login'; readonly port: number; readonly url?: string }
-  /** Loaded at the first call. */
+  /** Returns the login service, which is loaded on the first call. */
   logins(): Promise<Logins>
-  /** Adds an event for a call whose own events do not name the caller. */
+  /** Records an event for a request whose own events do not name the caller. */
   record(sentence: string): void
 }
 
-/** What a request shows. */
+/** The credentials that a request presents. */
 export type Credentials = {
   /** The value of the session cookie. */
   readonly session?: string
   header(name: string): string | undefined
 }
 
-/** `problem`: why what was shown does not count. `csrf`: missing for tokens, which no browser sends by itself. */
+/**
+ * The result of authenticating a request. `problem` says why the credentials were rejected. `csrf` is undefined for
+ * tokens, because a browser never sends those automatically.
+ */
 export type Identified = { readonly identity?: Identity; readonly csrf?: string; readonly problem?: string }
 
 export type NewSession = { readonly session: string; readonly forMs: number }
@@ -37,12 +40,12 @@ export type OpenIdFailure = CodedFailure<'not-configured' | 'unreachable' | 'ref
 export interface Logins {
   ways(): { readonly password: boolean; readonly openId?: { readonly label: string } }
   identify(shown: Credentials): Identified
-  /** Whether the request carries the secret of the configured proxy. */
+  /** Reports whether the request carries the secret of the configured proxy. */
   isFromProxy(shown: Credentials): boolean
-  /** `source`: the address whose failures are counted. */
+  /** Checks a password and starts a session. Failed attempts are counted per `source` address. */
   logIn(name: string, password: string, source: string): Promise<Result<NewSession, LoginFailure>>
   logOut(session: string): Result
-  /** Where to send the browser, which must keep `attempt` until it comes back. */
+  /** Returns the URL to redirect the browser to. The browser must keep `attempt` until it returns. */
   startOpenId(redirectUri: string): Promise<Result<{ url: string; attempt: string }, OpenIdFailure>>
   finishOpenId(callback: URL, attempt: string): Promise<Result<NewSession, OpenIdFailure>>
 }

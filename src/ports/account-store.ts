@@ -7,37 +7,40 @@ export type Account = {
   readonly kind: AccountKind
   readonly name: string
   readonly role: Role
-  /** Of the password or the token. */
+  /** The hash of the password or token. */
   readonly hash: string
   readonly createdMs: number
-  /** When a token stops working. Undefined if it never does. */
+  /** The time at which a token expires. Undefined if it never does. */
   readonly expiresMs?: number
 }
 
 export type StoredSession = {
-  /** Of the cookie. */
+  /** The hash of the session cookie. */
   readonly hash: string
   readonly name: string
   readonly via: 'password' | 'openid'
-  /** What the login rested on: the password's digest, or issuer and groups. The role follows from it at each request. */
+  /**
+   * The basis of the login: the password's digest, or the issuer and groups. The role is derived from it on each
+   * request.
+   */
   readonly basis: string
   readonly expiresMs: number
 }
 
 type Outcome<Value> = Result<{ value: Value }>
 
-/** Users, API tokens and sessions. The watchdog and the command line use it at the same time. */
+/** Stores users, API tokens and sessions. The daemon and the command line use it concurrently. */
 export interface AccountStore {
   list(kind: AccountKind): Outcome<readonly Account[]>
   user(name: string): Outcome<Account | undefined>
   token(hash: string): Outcome<Account | undefined>
-  /** False if the name is taken. */
+  /** Adds an account. Returns false if the name is taken. */
   add(account: Account): Outcome<boolean>
-  /** False if there is no such user. */
+  /** Replaces a user's password hash. Returns false if there is no such user. */
   setPassword(name: string, hash: string): Outcome<boolean>
   remove(kind: AccountKind, name: string): Outcome<boolean>
   session(hash: string): Outcome<StoredSession | undefined>
-  /** Also drops expired sessions, and the oldest of a user who has too many. */
+  /** Adds a session. It also deletes expired sessions, and the oldest sessions of a user who has too many. */
   addSession(session: StoredSession, nowMs: number): Result
   removeSession(hash: string): Result
   close(): void

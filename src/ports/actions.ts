@@ -10,7 +10,7 @@ import type { Vm } from './vms.ts'
 
 export type VmWork =
   | { readonly do: 'reset-vm' }
-  /** Without a device, the watchdog is removed. */
+  /** Sets the VM's watchdog device, or removes it if `device` is undefined. */
   | { readonly do: 'set-watchdog'; readonly device: WatchdogDevice | undefined }
   /** Makes the guest's systemd feed the watchdog. */
   | { readonly do: 'set-up-feeding' }
@@ -22,7 +22,7 @@ export type SnapshotWork =
   /** A rollback starts the guest afterwards. */
   | { readonly do: 'roll-back' | 'remove-snapshot'; readonly snapshot: string }
 
-/** Everything that the daemon can change through Proxmox or SSH. A `HostAction` runs on the host of the target. */
+/** Every change that the daemon can make through Proxmox or SSH. A `HostAction` runs on the target's host. */
 export type Work =
   | ClusterAction
   | HostAction
@@ -31,20 +31,25 @@ export type Work =
   | (SnapshotWork & GuestPlace)
 
 export type Action = {
-  /** The row of the table of holds that applies. */
+  /** Selects the row of the hold table that applies to this action. */
   readonly purpose: ActionPurpose
   readonly cluster: string
   readonly work: Work
-  /** What the table needs to know beyond the cluster, and the node that `work` names. */
+  /** Extra input for the hold table, in addition to the cluster and the node that `work` names. */
   readonly target?: Target
-  /** After this time the result counts as unclear. Without it, the runner does not wait for HA to follow. */
+  /**
+   * The timeout, after which the result counts as unclear. Without it, the runner does not wait for HA to apply the
+   * change.
+   */
   readonly limitMs?: number
 }
 
-/** The only way to change a cluster. An action that is held fails with the code of the hold. Nothing here throws. */
+/**
+ * The only way to change a cluster. An action that is blocked by a hold fails with the hold's code. No method throws.
+ */
 export interface Actions {
   /** Runs an action of the power failure plan or of a rolling update, which the engine has committed. */
   run(action: PlanAction | UpdateAction): Promise<ActionResult>
-  /** Runs the action of a service. The caller first stores what a restart would have to know of it. */
+  /** Runs an action for a service. The caller must first store any state that it would need after a restart. */
   perform(action: Action, signal?: AbortSignal): Promise<ActionResult>
 }

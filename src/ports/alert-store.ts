@@ -11,98 +11,105 @@ import type {
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { CommitOutcome } from './journal.ts'
 
-/** What came in together: acknowledged together, dispatched in the order of the ids. */
+/** A batch of alerts that arrived together and is acknowledged as a whole. Rows are dispatched in ID order. */
 export type InboxRow = { readonly id: number; readonly receivedMs: number; readonly incoming: readonly Incoming[] }
 
-/** Small durable records of the alert path, one row a key; the value is JSON of its owner's own. */
+/** The kinds of small key-value records that the alert path stores. Each owner defines its own JSON value. */
 export const KEPT_KINDS = ['heartbeat', 'drill', 'channel', 'images', 'relay', 'patching', 'pair'] as const
 export type KeptKind = (typeof KEPT_KINDS)[number]
 
 export type Fresh<Row extends { readonly id: number }> = Omit<Row, 'id'>
 
 /**
- * The rows of the alert path within one transaction: all of what is done through it is on disk afterwards, or nothing.
- * Synchronous. Every list is bounded by a `limit` or by what it is asked for. Only valid within its `transact`.
+ * Gives synchronous access to the alert tables within one transaction, so either all changes are committed or none.
+ * Every list is bounded by a `limit` or by its arguments. The object is only valid inside its `transact` callback.
  */
 export interface AlertRows {
-  /** The oldest first. */
+  /** Returns inbox rows, oldest first. */
   inbox(limit: number): readonly InboxRow[]
   removeInbox(ids: readonly number[]): void
 
-  /** The incident of a fingerprint that is `firing`; there is at most one. */
+  /** Returns the firing incident with this fingerprint. There is at most one. */
   firingIncident(fingerprint: string): Incident | undefined
-  /** The newest incident of a fingerprint, whatever its status. */
+  /** Returns the newest incident with this fingerprint, whatever its status. */
   lastIncident(fingerprint: string): Incident | undefined
   incidents(ids: readonly number[]): readonly Incident[]
-  /** All that fire, a page at a time by id: for what the dispatcher keeps in memory, once at its start. */
+  /** Returns one page of firing incidents in ID order. The dispatcher uses it at startup to fill its cache. */
   firingIncidents(afterId: number, limit: number): readonly Incident[]
-  /** Those of source `own` that fire, about this host or device. */
+  /** Returns the watchdog's own firing incidents about this host or device. */
   ownIncidentsAbout(about: { readonly host?: string; readonly device?: string }): readonly Incident[]
   mutedIncidents(afterId: number, limit: number): readonly Incident[]
-  /** Firing, sent, neither acknowledged nor muted, and due to be sent again. */
+  /**
+   * Returns the incidents that are due for a reminder: firing, already notified, and neither acknowledged nor muted.
+   */
   remindersDue(nowMs: number, limit: number): readonly Incident[]
   insertIncident(incident: Fresh<Incident>): Incident
   updateIncident(incident: Incident): void
   addTimeline(entries: readonly TimelineEntry[]): void
-  /** The newest `limit` lines, oldest first. */
+  /** Returns the newest `limit` timeline entries, oldest first. */
   timeline(incident: number, limit: number): readonly TimelineEntry[]
-  /** How many firing incidents are muted by this one. */
+  /** Returns the number of firing incidents that this incident inhibits. */
   countInhibitedBy(incident: number): number
 
-  /** Those that have not ended before `nowMs`. */
+  /** Returns the silences that have not ended before `nowMs`. */
   silences(nowMs: number): readonly Silence[]
   insertSilence(silence: Fresh<Silence>): Silence
   updateSilence(silence: Silence): void
 
-  /** Left out where the receiver has an event with this key held or on its way already. */
+  /** Holds an event for a receiver, unless an event with the same key is already held or queued for that receiver. */
   hold(event: Fresh<HeldEvent>): void
-  /** The events of every group that has one that is due: whole groups, the most urgent and oldest group first. */
+  /** Returns all events of every group that has a due event. The most urgent and oldest group comes first. */
   dueHeld(nowMs: number, limit: number): readonly HeldEvent[]
   removeHeld(ids: readonly number[]): void
-  /** Whether an event with this key is held for, or was put on its way to, this receiver. */
+  /** Reports whether an event with this key is held for this receiver or was already routed to it. */
   knowsEvent(receiver: string, key: string): boolean
 
   insertNotification(notification: Fresh<Notification>, events: readonly AlertEvent[]): Notification
   updateNotification(notification: Notification): void
   notification(id: number): Notification | undefined
   notificationEvents(id: number): readonly AlertEvent[]
-  /** Open ones whose next step is due. */
+  /** Returns the open notifications whose next escalation step is due. */
   dueNotifications(nowMs: number, limit: number): readonly Notification[]
   openNotificationsOf(incident: number): readonly Notification[]
 
   /**
-   * Events whose key the channel has or had are left out, but `reminder` and `update`, whose keys hold their time;
-   * answers undefined where none is left.
+   * Queues a delivery, skipping events whose key the channel has already been given. The keys of `reminder` and
+   * `update` events include their time, so those can repeat. Returns undefined if no event is left.
    */
   insertDelivery(delivery: Fresh<Delivery>, events: readonly AlertEvent[]): Delivery | undefined
   updateDelivery(delivery: Delivery): void
   deliveries(ids: readonly number[]): readonly Delivery[]
   deliveriesOf(notification: number): readonly Delivery[]
   deliveryEvents(id: number): readonly AlertEvent[]
-  /** The queued one with the lowest priority number, then the oldest, that is due. */
+  /** Returns the next due delivery of a channel: the one with the lowest priority number, then the oldest. */
   nextDelivery(channel: string, nowMs: number): Delivery | undefined
-  /** When the channel's next queued delivery is due. */
+  /** Returns the time at which the channel's next queued delivery is due. */
   nextDeliveryMs(channel: string): number | undefined
-  /** At a start: what was `sending` when the process ended is queued again, due now. Answers how many. */
+  /**
+   * Requeues the deliveries that were being sent when the previous process ended, and makes them due now. Returns their
+   * number.
+   */
   requeueSending(nowMs: number): number
-  /** Queued deliveries of the channel, other than `except`, that hold events of these incidents. */
+  /** Returns the channel's queued deliveries, other than `except`, that contain events of these incidents. */
   queuedAbout(channel: string, incidents: readonly number[], except: number, limit: number): readonly Delivery[]
   /**
-   * Takes the events of these incidents out of a queued delivery; answers how many events it has left. `into`: the
-   * delivery that covers them now, so that `keyState` knows where they stand; without it they count as `unknown`.
+   * Removes the events of these incidents from a queued delivery and returns the number of events left. `into` is the
+   * delivery that now covers them. Without it, `keyState` reports them as `unknown`.
    */
   removeDeliveryEvents(delivery: number, incidents: readonly number[], into?: number): number
-  /** Queued ones that have expired. */
+  /** Returns the queued deliveries that have expired. */
   expiredDeliveries(nowMs: number, limit: number): readonly Delivery[]
   /**
-   * What became of a key on one channel: the state of the delivery that sends it there, `dropped` where it was sent
-   * elsewhere; undefined where the channel was never to have it.
+   * Returns the state of the delivery that carries this key on a channel, or `dropped` if the event was sent by other
+   * means. Returns undefined if the key was never routed to the channel.
    */
   keyOn(channel: string, key: string): Delivery['state'] | undefined
-  /** Where a key stands over all channels: `delivered` once any of them has it. */
+  /** Returns the state of a key across all channels. It is `delivered` as soon as any channel has delivered it. */
   keyState(key: string): 'delivered' | 'held' | 'unknown'
 
-  /** The message of a channel that shows an incident, as its sending answered it, with all incidents that it shows. */
+  /**
+   * Returns the reference of the channel's message that shows an incident, along with all incidents in that message.
+   */
   messageOf(channel: string, incident: number): ShownMessage | undefined
   putMessage(channel: string, ref: string, incidents: readonly number[], nowMs: number): void
   forgetMessage(channel: string, ref: string): void
@@ -111,20 +118,23 @@ export interface AlertRows {
   kept(kind: KeptKind): readonly (readonly [string, unknown])[]
   forget(kind: KeptKind, key: string): void
 
-  /** The earliest time at which the dispatcher has something to do: held events, next steps, reminders, silences, expiries. */
+  /**
+   * Returns the earliest time at which the dispatcher has work: held events, escalation steps, reminders, silences or
+   * expiries.
+   */
   nextDueMs(nowMs: number): number | undefined
-  /** After the wall clock jumped: moves every time of rows written since `sinceMs` by the old clock. */
+  /** Shifts the timestamps of all rows written since `sinceMs` (by the old clock) after the wall clock has jumped. */
   shiftTimes(sinceMs: number, byMs: number): void
-  /** Whatever is due further ahead than it can rightly be is due now: a clock that stood wrong must not hold it back. */
+  /** Resets to now any due time that is implausibly far ahead, so that a wrong clock cannot delay alerts. */
   clampDue(nowMs: number, max: MaxAhead): void
 }
 
-/** How far ahead of now each can rightly be due, in milliseconds. */
+/** The furthest that each kind of due time can legitimately lie in the future, in milliseconds. */
 export type MaxAhead = {
   readonly deliveryMs: number
-  /** Events that wait for their group or for the other relay. */
+  /** The limit for events that wait for their group or for the other relay. */
   readonly heldMs: number
-  /** Events that wait for the morning. */
+  /** The limit for events that wait for quiet hours to end. */
   readonly quietMs: number
   readonly stepMs: number
   readonly reminderMs: number
@@ -145,34 +155,39 @@ export type DeliveryQuery = {
   readonly beforeId?: number
 }
 
-/** When they were made. `criticalMs`: of the critical messages that no channel has taken yet. */
+/**
+ * The creation times of the oldest pending items. `criticalMs` covers critical messages that no channel has accepted
+ * yet.
+ */
 export type OldestWaiting = { readonly criticalMs?: number; readonly inboxMs?: number }
 
 export type ChannelQueue = {
   readonly channel: string
   readonly queued: number
   readonly dead: number
-  /** When the oldest that is still queued was made. */
+  /** The creation time of the oldest queued delivery. */
   readonly oldestMs?: number
 }
 
 export type Transacted<T> = Result<{ value: T }, CodedFailure>
 
-/** The durable part of the alert path. It shares the file and the one writer of the state. */
+/**
+ * The persistent storage of the alert path. It shares its database file and its single writer with the engine's state.
+ */
 export interface AlertStore {
   /**
-   * Puts what came in into the inbox. Calls of one turn of the loop are committed together; resolves once that is on
-   * disk (`synchronous=FULL`), or with why it could not be written, and then nothing of this call is.
+   * Appends alerts to the inbox. Calls in the same event loop iteration are committed together. Resolves once the
+   * commit is on disk (`synchronous=FULL`). On failure, nothing from this call is stored.
    */
   accept(incoming: readonly Incoming[], receivedMs: number): Promise<CommitOutcome>
-  /** Runs `work` in one transaction. What it throws rolls everything back and is thrown on. */
+  /** Runs `work` in one transaction. If it throws, the transaction is rolled back and the error is rethrown. */
   transact<T>(work: (rows: AlertRows) => T): Transacted<T>
-  /** Newest first. */
+  /** Returns the matching incidents, newest first. */
   listIncidents(query: IncidentQuery): readonly Incident[]
   listDeliveries(query: DeliveryQuery): readonly Delivery[]
   queues(): readonly ChannelQueue[]
-  /** Rows in the inbox that are not dispatched yet. */
+  /** Returns the number of inbox rows that have not been dispatched yet. */
   inboxSize(): number
-  /** For the proof of health: what has waited longest. */
+  /** Returns the creation times of the oldest pending items, for the health check. */
   oldestWaiting(): OldestWaiting
 }

@@ -19,11 +19,14 @@ export type SilenceRequest = {
   readonly comment: string
 }
 
-/** One leg of a drill or a test message: what came of it on one channel. */
+/** The result of a drill or test message on one channel. */
 export type LegResult = {
   readonly channel: string
   readonly ok: boolean
-  /** `read-back`: seen in the channel; `accepted`: the channel's word; `returned`: it came back by Alertmanager's hook. */
+  /**
+   * How delivery was verified: the message was found in the channel (`read-back`), the service accepted it
+   * (`accepted`), or it came back through Alertmanager's webhook (`returned`).
+   */
   readonly proof?: 'accepted' | 'read-back' | 'returned'
   readonly latencyMs?: number
   readonly sentence: string
@@ -35,7 +38,7 @@ export type DrillReport = {
   readonly legs: readonly LegResult[]
 }
 
-/** One of several servers behind a channel that all get every alert. `awaySinceMs`: wall clock. */
+/** The status of one of a channel's servers, each of which receives every alert. `awaySinceMs` is wall clock time. */
 export type ServerStatus = {
   readonly name: string
   readonly awaySinceMs?: number
@@ -53,10 +56,10 @@ export type ChannelStatus = ChannelQueue & {
   readonly servers?: readonly ServerStatus[]
 }
 
-/** The type of one that is not configured, and is listed for what it has left behind. */
+/** The type shown for a channel that is no longer configured but still has queued messages or dead letters. */
 export const GONE = 'gone'
 
-/** Those that people have configured. */
+/** Returns only the channels that are in the current configuration. */
 export function configuredChannels({ channels }: Pick<AlertingStatus, 'channels'>): readonly ChannelStatus[] {
   return channels.filter(({ type }) => type !== GONE)
 }
@@ -83,7 +86,7 @@ export type AlertingStatus = {
   readonly inbox: number
   readonly firing: Readonly<Record<string, number>>
   readonly drill?: DrillReport
-  /** When the last drill was begun in which every leg worked. */
+  /** The start time of the last drill that succeeded on every channel. */
   readonly drillOkMs?: number
   readonly drillDueMs?: number
   readonly heartbeatsOut: readonly HeartbeatOutStatus[]
@@ -93,7 +96,10 @@ export type AlertingStatus = {
 
 export type HeartbeatIn = { readonly well: boolean; readonly reasons: readonly string[]; readonly sender?: string }
 
-/** Everything that a face may ask of the alert path. Nothing here throws for what may happen. */
+/**
+ * The operations that the API, the command line and the web page use on the alert path. Expected failures are returned,
+ * not thrown.
+ */
 export interface Alerting {
   status(): AlertingStatus
   list(query: IncidentQuery): readonly Incident[]
@@ -103,39 +109,52 @@ export interface Alerting {
   silences(): readonly Silence[]
   silence(request: SilenceRequest): AlertAnswer & { readonly id?: number }
   endSilence(id: number, by: string): AlertAnswer
-  /** Puts dead letters back into the queue: these, or all of a channel, or all. */
+  /** Requeues dead letters: those with the given IDs, those of one channel, or all of them. */
   replay(which: { readonly ids?: readonly number[]; readonly channel?: string }, by: string): AlertAnswer
-  /** Sends a marked message through one channel, or each; answers when all have said what came of it. */
+  /** Sends a test message through one channel or all of them, and resolves once every channel has a result. */
   test(channel: string | undefined): Promise<readonly LegResult[]>
   drill(channel: string | undefined): Promise<DrillReport>
-  /** What hooks took in. Answers after the commit. */
+  /** Stores alerts that arrived through a webhook. Resolves after the commit. */
   accept(incoming: readonly Incoming[]): Promise<CommitOutcome>
-  /** A heartbeat came in; `unknown` where none of this name is expected. */
+  /** Records an incoming heartbeat. The code is `unknown` if no heartbeat with this name is expected. */
   heartbeat(name: string, beat: HeartbeatIn): Promise<AlertAnswer>
-  /** For the other relay. */
+  /** Returns the delivery state of each key, in response to a query from the other relay. */
   relayStates(keys: readonly string[]): Readonly<Record<string, KeyState>>
-  /** Counts what a hook answered, for the metrics: `accepted`, `unauthorized`, `invalid`, `too-large`, `unavailable`. */
+  /**
+   * Counts a webhook response for the metrics. The result is `accepted`, `unauthorized`, `invalid`, `too-large` or
+   * `unavailable`.
+   */
   countHook(hook: string, result: string): void
 }
 
-/** What the hooks need to know of the configuration. `check` compares in constant time and never shows what it compares. */
+/**
+ * The configuration that the webhook handlers need. `check` compares tokens in constant time and never exposes them.
+ */
 export type HookGate = {
-  /** Undefined where hooks are not configured. */
+  /** Verifies a webhook token. Undefined if webhooks are not configured. */
   readonly check?: (authorization: string | undefined, query: string | undefined) => boolean
   readonly relayCheck?: (authorization: string | undefined) => boolean
-  /** `checkHeartbeat` for heartbeats with a token of their own. */
+  /** Verifies the token of a heartbeat that has its own. */
   readonly checkHeartbeat?: (name: string, authorization: string | undefined, query: string | undefined) => boolean
   readonly maxBodyBytes: number
 }
 
-/** Who expects heartbeats of others. Its own alerts (missing, ill, back) go through `accept` like any other. */
+/**
+ * Monitors incoming heartbeats. The alerts that it raises (missing, unhealthy, recovered) go through `accept` like all
+ * others.
+ */
 export interface HeartbeatsIn {
-  /** Undefined where none of this name is expected. */
+  /** Records a heartbeat. Returns undefined if no heartbeat with this name is expected. */
   take(name: string, beat: HeartbeatIn, atWallMs: number): AlertAnswer | undefined
-  /** An alert that is expected as a sign of life (Alertmanager's `Watchdog`) is taken as one, and sent to nobody. */
+  /**
+   * Reports whether an alert serves as a heartbeat, as Alertmanager's `Watchdog` does. Such an alert is recorded as a
+   * heartbeat and is not forwarded.
+   */
   takesAlert(update: AlertUpdate, atWallMs: number): boolean
   status(): readonly HeartbeatInStatus[]
 }
 
-/** Whether the watchdog may report itself healthy, and if not, why: sentences without secrets. */
+/**
+ * Whether the watchdog may report itself healthy. If not, `reasons` explains why in sentences that contain no secrets.
+ */
 export type Proof = { readonly well: boolean; readonly reasons: readonly string[] }

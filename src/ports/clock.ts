@@ -1,9 +1,9 @@
 import type { At } from '../core/time.ts'
 
-/** Time as a dependency: the one place where it comes from. */
+/** The only source of time, so that tests and the lab can replace it. */
 export interface Clock {
   now(): At
-  /** How many of this clock's milliseconds pass in a real one: 1, but for a lab whose time is scaled. */
+  /** The number of this clock's milliseconds per real millisecond. It is 1 except in a lab with scaled time. */
   readonly pace: number
   /** Resolves after `ms` milliseconds, or at once when `signal` aborts. Never rejects. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>

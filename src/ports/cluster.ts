@@ -5,17 +5,19 @@ import type { CodedFailure, Result } from '../core/result.ts'
 import type { Mobility } from '../core/state/features/update-observation.ts'
 import type { VmApi } from './vms.ts'
 
-/** What came of a call. The sentence is for people and holds no secret. */
+/** The result of an API call. The error sentence is shown to users and contains no secrets. */
 export type ApiOutcome<T> = Result<{ value: T }, CodedFailure<ApiFailure>>
 
-/** Journal lines as the API gives them (`Nov 20 18:47:14 pve1 pvestatd[128]: ...`), with the cursors around them. */
+/**
+ * Journal lines as the API returns them (`Nov 20 18:47:14 pve1 pvestatd[128]: ...`), with their start and end cursors.
+ */
 export type JournalPart = {
   readonly lines: readonly string[]
   readonly startCursor?: string
   readonly endCursor?: string
-  /** Of the end cursor: `b=`. */
+  /** The boot ID from the `b=` field of the end cursor. */
   readonly bootId?: string
-  /** There was more than was taken. */
+  /** True if the journal had more lines than were read. */
   readonly truncated: boolean
 }
 export type JournalQuery = {
@@ -26,10 +28,10 @@ export type JournalQuery = {
   readonly maxBytes?: number
 }
 
-/** One point of Proxmox's round-robin data; a value that it does not have is missing. */
+/** One point of Proxmox's round-robin data. Metrics without a value at that time are omitted. */
 export type HistoryPoint = { readonly timeS: number; readonly values: Readonly<Record<string, number>> }
 export type HistoryQuery = {
-  /** `node/pve1`, `qemu/100`, `storage/pve1/local`. */
+  /** The resource to query, such as `node/pve1`, `qemu/100` or `storage/pve1/local`. */
   readonly target: string
   readonly timeframe: 'hour' | 'day' | 'week' | 'month' | 'year'
   readonly cf: 'AVERAGE' | 'MAX'
@@ -61,37 +63,43 @@ export type EndpointState = {
   readonly lastError?: { readonly code: ApiFailure; readonly sentence: string }
 }
 
-/** One Proxmox cluster: what is seen of it, and what can be read from it. Nothing here throws. */
+/** Provides read-only access to one Proxmox cluster and caches its polled state. No method throws. */
 export interface ClusterWatch {
   readonly cluster: string
-  /** How often what changes fast is read, by which others judge what is stale. 15 s where it is missing. */
+  /** The poll interval for fast-changing data, which callers use to detect stale data. It defaults to 15 s. */
   readonly pollMs?: number
-  /** As of the last answers. Immutable: a later call answers another object. */
+  /** Returns an immutable snapshot of the most recent responses. */
   views(): ClusterViews
-  /** Called after each change of the views. Answers how to stop. */
+  /** Calls `listener` after each change of the views. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void
   stats(): readonly CallStat[]
   endpoints(): readonly EndpointState[]
-  /** Polls these sections now, outside the rhythm: after an action, or for a question. */
+  /** Polls these sections immediately, for example after an action or to answer a request. */
   refresh(sections: readonly Section[]): Promise<void>
 
   journal(node: string, query: JournalQuery, signal?: AbortSignal): Promise<ApiOutcome<JournalPart>>
   history(query: HistoryQuery, signal?: AbortSignal): Promise<ApiOutcome<readonly HistoryPoint[]>>
-  /** Path to the privileges that the token has on it. */
+  /** Returns the token's privileges, keyed by path. */
   permissions(signal?: AbortSignal): Promise<ApiOutcome<Readonly<Record<string, readonly string[]>>>>
 
-  /** The hardware address by which Proxmox wakes a node; undefined where it has none. */
+  /** Returns the MAC address that Proxmox uses to wake a node, or undefined if none is configured. */
   wakeAddress(node: string, signal?: AbortSignal): Promise<ApiOutcome<string | undefined>>
 
-  /** Its VMs and their agents, until `signal` aborts. */
+  /** Returns a client for the cluster's VMs and their guest agents, which works until `signal` aborts. */
   vms?(signal: AbortSignal): VmApi
 
-  /** Asked at this moment: settings of a guest, and what ran on its node since then, in seconds of the node's clock. */
+  /**
+   * Fetches a guest's current configuration and the tasks that ran on its node since `sinceS` (seconds on the node's
+   * clock).
+   */
   lookAtGuest(guest: string, node: string, sinceS: number, signal?: AbortSignal): Promise<ApiOutcome<GuestLook>>
 
-  /** Asked at this moment: what keeps a guest from being migrated. Calls with the same `batch` read the HA rules once. */
+  /**
+   * Fetches whatever currently prevents a guest from being migrated. Calls with the same `batch` read the HA rules only
+   * once.
+   */
   mobility(guest: string, node: string, signal?: AbortSignal, batch?: object): Promise<ApiOutcome<Mobility>>
-  /** Asks a node for its storages now, through another node if it has no endpoint. */
+  /** Fetches the current status of a node's storages, through another node if it has no endpoint. */
   storages?(node: string, signal?: AbortSignal): Promise<ApiOutcome<readonly StorageStatus[]>>
   /** Returns the status of a failed task with the reason from its log, or only the status if the log cannot be read. */
   explainTask?(upid: string, status: string, signal?: AbortSignal): Promise<string>

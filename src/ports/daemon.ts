@@ -14,56 +14,61 @@ import type { RebootsAnswer } from './reboots.ts'
 import type { OrderAnswer, UpdatesControl } from './updates.ts'
 import type { UpsControl } from './ups.ts'
 
-/** Everything that a face (HTTP, the command line, the web page) may ask of the running watchdog. */
+/** The operations that the HTTP API, the command line and the web page use on the running watchdog. */
 export interface Daemon {
   readonly about: About
-  /** The alert path; missing where none runs. */
+  /** The alert path. Undefined if none is running. */
   readonly alerting?: Alerting
-  /** The last rounds of each host; missing where none are kept. */
+  /** The recent probe results of each host. Undefined if no history is kept. */
   readonly histories?: Histories
-  /** Missing on an instance that runs alone. */
+  /** Undefined on a standalone instance. */
   readonly pair?: PairFace
-  /** The whole state as of the last commit. Immutable: a later call answers another object. */
+  /** Returns an immutable snapshot of the whole state as of the last commit. */
   state(): State
   now(): At
-  /** What is thought of one host and what happens next; undefined for a name that is not watched. */
+  /** Explains the verdict on one host and what happens next. Returns undefined if the host is not monitored. */
   explain(host: string): Explanation | undefined
   events(query: EventQuery): readonly StoredEvent[] | Promise<readonly StoredEvent[]>
-  /** Puts an operator's order to the core and answers what it said, after the commit. Never rejects. */
+  /** Passes an operator's order to the core and resolves with the response after the commit. Never rejects. */
   order(order: Order): Promise<OrderAnswer>
   health(): DaemonHealth
-  /** Whether everything was seen to work, as reported in heartbeats; missing where nobody asks for that. */
+  /** Returns the verified health that heartbeats report. Undefined if nothing needs it. */
   proof?(): Proof
-  /** One entry for each probe of each host, each probe of each reference, and the loopback canary. */
+  /** Returns one entry for each probe of each host and reference, and one for the loopback self-test. */
   probeStats(): readonly ProbeStat[]
-  /** The last check of container images; undefined before the first, and where none are configured. */
+  /** Returns the last container image check, or undefined if none has run or no images are configured. */
   images?(): ImageCheck | undefined
-  /** The Proxmox clusters that are asked; missing where none is configured. */
+  /** Returns the monitored Proxmox clusters. Undefined if none is configured. */
   clusters?(): readonly ClusterWatch[]
   /**
-   * Why a node of a Proxmox cluster rebooted: all that is known, or one (-1 is the newest). `node`: its name,
-   * `CLUSTER/NODE`, or the host that it is. Missing where no cluster is configured.
+   * Explains why a Proxmox node rebooted, for all known reboots or for one (-1 is the newest). `node` is a node name,
+   * `CLUSTER/NODE` or a host name. Undefined if no cluster is configured.
    */
   reboots?(node: string, boot?: number): Promise<RebootsAnswer>
-  /** What would reset a node, what the next loss costs, and what alerting depends on. Looks now; never rejects. */
+  /**
+   * Checks what could reset a node, what the next failure would cost, and what alerting depends on. It fetches fresh
+   * data and never rejects.
+   */
   audit?(): Promise<readonly Finding[]>
-  /** What Ansible asks for while it patches guests; loaded by the first call. */
+  /** Returns the service that Ansible uses while it patches guests. It is loaded on the first call. */
   patching?(): Promise<Patching>
   patchRuns?(): PatchRuns
-  /** Who disarms and arms the watchdogs of nodes; answers undefined where no cluster is configured. */
+  /** Returns the service that disarms and arms node watchdogs, or undefined if no cluster is configured. */
   nodeWatchdogs?(): NodeWatchdogs | undefined
   guestWatchdogs?(): GuestWatchdogs | undefined
-  /** What may be asked about UPSes; answers undefined where none is configured. */
+  /** Returns the UPS controls, or undefined if no UPS is configured. */
   upsControl?(): UpsControl | undefined
-  /** Rolling updates; answers undefined where they are not configured. */
+  /** Returns the controls for rolling updates, or undefined if those are not configured. */
   updates?(): UpdatesControl | undefined
-  /** Reads the configuration again, as SIGHUP does. A refused one leaves the old in force. */
+  /** Reloads the configuration, as SIGHUP does. If the new configuration is rejected, the old one stays in effect. */
   reload(): Promise<ReloadAnswer>
   /** Writes a consistent copy of the store to `file`, an absolute path that must not exist yet. */
   backup(file: string): Promise<BackupOutcome>
-  /** The situation as `plan FILE` reads it. Holds no secret. */
+  /** Exports the current state in the format that `plan FILE` reads. It contains no secrets. */
   exportState(): unknown
-  /** Called with each event, after its commit (or its failure to commit). Answers how to stop. */
+  /**
+   * Calls `listener` with each event after its commit, even if the commit failed. Returns a function that unsubscribes.
+   */
   subscribe(listener: (event: Event) => void): () => void
 }
 
@@ -71,7 +76,7 @@ export type About = {
   readonly version: string
   readonly startedAt: At
   readonly pid: number
-  /** Where the configuration came from: an absolute path, or `environment`. */
+  /** The source of the configuration: an absolute path, or `environment`. */
   readonly configuration: string
   readonly stateDirectory: string
 }
@@ -79,48 +84,54 @@ export type About = {
 export type Explanation = {
   readonly host: string
   readonly verdict: Verdict
-  /** Where it stands, in one sentence. */
+  /** The host's status in one sentence. */
   readonly sentence?: string
-  /** Every guard that applies to this host, whether it holds or not, with what was seen. */
+  /** Every guard that applies to this host, whether it is active or not, with the evidence for it. */
   readonly guards: readonly { readonly code: string; readonly holds: boolean; readonly sentence: string }[]
-  /** What happens next and, where it is known, when. */
+  /** The next step, with its time if that is known. */
   readonly next: { readonly sentence: string; readonly at?: At }
 }
 
-/** `id` grows by one with each event and never repeats. */
+/** An event with its `id`, which increases by one for each event and is never reused. */
 export type StoredEvent = Event & { readonly id: number }
 
-/** The newest `limit` that match, in the order of their ids; with `afterId` the first `limit` after it. */
+/**
+ * Selects the newest `limit` matching events in ID order. With `afterId`, it selects the first `limit` events after
+ * that ID.
+ */
 export type EventQuery = {
   readonly host?: string
   readonly code?: string
   readonly intent?: string
-  /** Not older than this, by the wall clock. */
+  /** The earliest wall clock time to include. */
   readonly sinceWallMs?: number
   readonly afterId?: number
   readonly limit: number
 }
 
-/** `live`: the loop is running and the store can be written. `ready`: the first round has also finished. */
+/**
+ * `live` means that the main loop is running and the store is writable. `ready` means that the first round has also
+ * finished.
+ */
 export type DaemonHealth = {
   readonly live: boolean
   readonly ready: boolean
-  /** A sentence for each thing that is wrong; empty where both are true. */
+  /** One sentence per problem. The list is empty if the daemon is live and ready. */
   readonly reasons: readonly string[]
-  /** How late the last round started. */
+  /** The delay with which the last round started. */
   readonly loopLagMs: number
   readonly lastRoundAt?: At
   readonly rounds: number
-  /** Rounds that started late or were lost. */
+  /** The number of rounds that started late or were skipped. */
   readonly lateRounds: number
 }
 
-/** Counts since the process started. */
+/** The counters of one probe since the process started. */
 export type ProbeStat = {
   readonly of: 'host' | 'reference' | 'canary'
-  /** The name of the host or the reference; `loopback` for the canary. */
+  /** The name of the host or reference, or `loopback` for the self-test. */
   readonly target: string
-  /** The probe within the target, such as `icmp` or `https:8006`. */
+  /** The name of the probe within the target, such as `icmp` or `https:8006`. */
   readonly channel: string
   /** The kind of the probe, such as `icmp` or `https`. */
   readonly kind: string
@@ -130,19 +141,21 @@ export type ProbeStat = {
     readonly durationMs: number
     readonly detail: string
   }
-  /** How many answers said life, silence, and that the probe itself could not work. */
+  /** The number of probes that got a reply (`life`), got no reply (`silence`), or could not run (`broken`). */
   readonly life: number
   readonly silence: number
   readonly broken: number
 }
 
-/** Which probes of a host replied in one round. `unknown`: none did, but one was broken. */
+/**
+ * How many probes of a host got a reply in one round. `unknown` means that none did, but at least one could not run.
+ */
 export type Replies = 'all' | 'some' | 'none' | 'unknown'
 
-/** One round of one host. `answerMs`: of the fastest probe that replied. */
+/** The measurements of one host in one round. `answerMs` is the response time of the fastest probe. */
 export type HostSample = { readonly at: At; readonly answerMs?: number; readonly watts?: number }
 
-/** Oldest first; empty for a name that is not watched. */
+/** Returns the recent history of a host, oldest first. The lists are empty for a host that is not monitored. */
 export interface Histories {
   replies(host: string, rounds: number): readonly Replies[]
   samples(host: string): readonly HostSample[]

@@ -25,7 +25,7 @@ export type GuestWatchdogStatus = Diagnosis & {
   readonly trouble?: string
   readonly system?: GuestSystem
   readonly resets: GuestRecord['counts']
-  /** Why `test` would be refused now. */
+  /** The reason why `test` would currently be refused. */
   readonly untestable?: string
 }
 
@@ -33,16 +33,16 @@ export type GuestWatchdogTest = { readonly state: 'running' | 'passed' | 'failed
 
 export type GuestResets = { readonly cluster: string; readonly guest: string; readonly counts: GuestRecord['counts'] }
 
-/** The watchdogs of VMs. Nothing here throws. */
+/** Manages the watchdog devices of VMs. No method throws. */
 export interface GuestWatchdogs {
   resets(): readonly GuestResets[]
-  /** Looks now, which takes seconds. */
+  /** Fetches the current status, which takes several seconds. */
   status(name: GuestName): Promise<GuestAnswer<GuestWatchdogStatus>>
   enable(
     order: GuestOrder & { readonly action?: WatchdogAction; readonly inside: boolean },
   ): Promise<GuestAnswer<GuestWatchdogStatus>>
   disable(order: GuestOrder): Promise<GuestAnswer<GuestWatchdogStatus>>
-  /** Answers once the guest is hung. `confirm` must be its name. */
+  /** Starts a hang test and resolves once the guest is hung. `confirm` must be the guest's name. */
   test(order: GuestOrder & { readonly confirm: string }): Promise<GuestAnswer<GuestWatchdogTest>>
   lastTest(name: GuestName): GuestAnswer<GuestWatchdogTest>
 }

@@ -1,35 +1,37 @@
 import type { Failure, Result } from '../core/result.ts'
 import type { SettingsSchema } from './settings.ts'
 
-/** What a heartbeat reports. `reasons` are sentences for people, without secrets; empty when healthy. */
+/** The content of a heartbeat. `reasons` holds readable sentences without secrets, and is empty when healthy. */
 export type HeartbeatReport = {
   readonly well: boolean
   readonly reasons: readonly string[]
-  /** Who says it. */
+  /** The name of the sending watchdog. */
   readonly sender: string
 }
 
-/** `skipped`: nothing was sent, since this service learns of trouble by a missing call. */
+/** `skipped` means that nothing was sent, because this service detects a failure by a missing heartbeat. */
 export type BeatOutcome = Result<{ skipped?: true }, Failure<{ code: string; retryAfterMs?: number }>>
 
-/** Somebody outside who notices when the heartbeats stop. Each call ends within its own timeout. Never throws. */
+/**
+ * Sends heartbeats to an external service that notices when they stop. Each call has its own timeout and never throws.
+ */
 export interface HeartbeatSender {
   readonly name: string
   readonly type: string
   beat(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome>
-  /** Said once when the process begins, where the service knows that. */
+  /** Signals once that the process has started, if the service supports that. */
   start?(report: HeartbeatReport, signal: AbortSignal): Promise<BeatOutcome>
 }
 
 /** Declares a kind of heartbeat. */
 export interface HeartbeatDriver<Settings = unknown> {
   readonly type: string
-  /** Without `name`, `type` and `every`, which belong to every heartbeat. */
+  /** The driver's settings, excluding `name`, `type` and `every`, which are common to all heartbeats. */
   readonly schema: SettingsSchema<Settings>
-  /** How often it is called in each configured period: 1 where missing. */
+  /** The number of calls per configured period. It defaults to 1. */
   readonly callsAPeriod?: number
-  /** How many calls the service takes; where missing as many as the strictest of them. */
+  /** The service's rate limit. It defaults to the strictest limit of all supported services. */
   readonly maxPerMinute?: number
-  /** Imports the HTTP client. Nothing is sent yet, and no secret is revealed. */
+  /** Loads the HTTP client and creates the sender, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<HeartbeatSender>
 }

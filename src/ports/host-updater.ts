@@ -2,16 +2,22 @@ import type { Result } from '../core/result.ts'
 import type { HostFacts, PendingUpgrade } from '../core/state/features/update-host.ts'
 import type { ShellFailure } from './node-shell.ts'
 
-/** Inspects the nodes of one cluster for updates. Nothing here throws; every call has a deadline of its own. */
+/** Inspects the nodes of one cluster for updates. No method throws, and every call has its own deadline. */
 export interface HostUpdater {
   readonly cluster: string
-  /** Changes nothing. `unit`: the upgrade to report on. Ends within a minute. */
+  /**
+   * Reads a node's facts without changing anything. `unit` names the upgrade to report on. The call ends within a
+   * minute.
+   */
   inspect(
     node: string,
     unit: string | undefined,
     signal?: AbortSignal,
   ): Promise<Result<{ facts: HostFacts }, ShellFailure>>
-  /** Runs `apt-get update`, which fails if any source does, and simulates the upgrade. Ends within five minutes. */
+  /**
+   * Runs `apt-get update`, which fails if any source fails, and simulates the upgrade. The call ends within five
+   * minutes.
+   */
   check(
     node: string,
     securityOnly: boolean,

@@ -1,57 +1,57 @@
 import type { RebootVerdict } from '../core/reboots/types.ts'
 import type { CommitOutcome } from './journal.ts'
 
-/** One node of one Proxmox cluster, by the names that we know them by. */
+/** Identifies a node by its name and the configured name of its cluster. */
 export type NodeKey = { readonly cluster: string; readonly node: string }
 
-/** One line of netconsole, with when it arrived by our wall clock. */
+/** One netconsole line, with its arrival time on the watchdog's wall clock. */
 export type KernelLine = { readonly atMs: number; readonly text: string }
 
-/** What was last seen of a node: what the next look is compared with, also after a restart of ours. */
+/** The last observation of a node. The next poll is compared with it, even after the watchdog restarts. */
 export type SeenNode = NodeKey & {
   readonly bootId?: string
-  /** When this boot began, by our wall clock. */
+  /** The start of this boot on the watchdog's wall clock. */
   readonly bootedMs: number
-  /** Its last answer, by our wall clock, and its uptime then. */
+  /** The time of the node's last response on the watchdog's wall clock. `uptimeS` is its uptime at that time. */
   readonly seenMs: number
   readonly uptimeS: number
   readonly kernel?: string
-  /** Whether HA was active on it. */
+  /** Whether HA was active on the node. */
   readonly haActive?: boolean
-  /** Where its journal was read up to. */
+  /** The position up to which the node's journal has been read. */
   readonly cursor?: string
 }
 
-/** Why one boot of a node ended, as it was judged when the next had begun. */
+/** The cause of a node's reboot, as determined after the node came back. */
 export type JudgedReboot = NodeKey & {
-  /** Grows with each; missing until it is written. */
+  /** An increasing ID, which is assigned when the record is written. */
   readonly id?: number
-  /** Of the boot that began. */
+  /** The ID of the new boot. */
   readonly bootId?: string
-  /** When that boot began, by our wall clock. */
+  /** The start of the new boot on the watchdog's wall clock. */
   readonly atMs: number
-  /** The last sign of life of the boot before. */
+  /** The time of the last sign of life from the previous boot. */
   readonly lastLifeMs?: number
   readonly verdict: RebootVerdict
 }
 
 /**
- * What is kept of nodes off the nodes: the ends of their journals, their kernels' last words, and why they rebooted.
- * Bounded. What is added is known at once and on disk by the next `flush`; nothing here throws, and nothing waits.
+ * Keeps a bounded off-node copy of each node's journal tail, kernel messages and reboot causes. Added data is readable
+ * at once and is written to disk by the next `flush`. No method throws or blocks.
  */
 export interface JournalTails {
-  /** Lines at the end of one boot's journal. `boot`: its id, or a name of ours where that is not known. */
+  /** Appends lines to the journal tail of one boot. `boot` is the boot ID, or a generated name if the ID is unknown. */
   add(node: NodeKey, boot: string, lines: readonly string[]): void
   tail(node: NodeKey, boot: string): readonly string[]
   addKernelLine(host: string, line: KernelLine): void
-  /** Oldest first; undefined where nothing was ever received from this host. */
+  /** Returns a host's kernel lines, oldest first, or undefined if the host has never sent any. */
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined
-  /** Replaces what was seen of a node. */
+  /** Replaces the last observation of a node. */
   see(node: SeenNode): void
   seen(node: NodeKey): SeenNode | undefined
   judge(reboot: JudgedReboot): void
-  /** Newest first. */
+  /** Returns the recorded reboots of a node, newest first. */
   judged(node: NodeKey, limit: number): readonly JudgedReboot[]
-  /** Writes a bounded part of what waits, in one transaction. `more`: there is more. */
+  /** Writes a bounded batch of pending data in one transaction. `more` is true if some data is still pending. */
   flush(): CommitOutcome & { readonly more?: boolean }
 }

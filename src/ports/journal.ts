@@ -2,21 +2,21 @@ import type { Incoming } from '../core/alert-catalog/types.ts'
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { Change, Event, ServiceChange, Snapshot } from '../core/state/types.ts'
 
-/** Why the state could not be written: `full`, `io`, `corrupt`, `closed`. */
+/** The result of a commit. The failure code is `full`, `io`, `corrupt` or `closed`. */
 export type CommitOutcome = Result<unknown, CodedFailure>
 
-/** The durable memory. One writer; a commit is all or nothing and on disk before it answers. */
+/** The persistent state. It has a single writer, and a commit is atomic and on disk before it returns. */
 export interface Journal {
-  /** Everything durable, as it was at the last commit. */
+  /** Returns all persistent state as of the last commit. */
   load(): Snapshot
-  /** Writes the durable changes, the events and what goes to the alerts' inbox in one transaction. */
+  /** Writes the persistent changes, the events and the new inbox alerts in one transaction. */
   commit(changes: readonly Change[], events: readonly Event[], incoming?: readonly Incoming[]): CommitOutcome
-  /** Keeps rows that `commit` could not write in space that was set aside, so that the next `load` has them. */
+  /** Saves rows that `commit` could not write to preallocated space, so that the next `load` includes them. */
   reserve?(changes: readonly Change[]): CommitOutcome
   close(): void
 }
 
-/** How a service keeps its rows in the journal. */
+/** The interface through which a service stores its rows in the journal. */
 export type ServiceJournal = {
   readonly state: () => Pick<Snapshot, ServiceChange['collection']>
   /**
@@ -26,7 +26,9 @@ export type ServiceJournal = {
   readonly write: (changes: readonly ServiceChange[]) => boolean
 }
 
-/** One durable record outside the database: an OFF of the watchdog that owes an ON. */
+/**
+ * A durable record, kept outside the database, that the watchdog switched an outlet off and must switch it on again.
+ */
 export type Breadcrumb = {
   readonly intent: string
   readonly target: string
@@ -35,16 +37,16 @@ export type Breadcrumb = {
   readonly deviceId?: string
   readonly reason: string
   readonly offAtWallMs: number
-  /** The boot in which it was written, and its monotonic time. */
+  /** The boot during which the record was written. `offAtMonoMs` refers to that boot's monotonic clock. */
   readonly bootId: string
   readonly offAtMonoMs: number
   readonly holdMs: number
 }
 
 export interface Breadcrumbs {
-  /** Written and fsynced, file and directory, before it answers. */
+  /** Writes a breadcrumb, and syncs the file and its directory before returning. */
   put(breadcrumb: Breadcrumb): CommitOutcome
   remove(operation: string): CommitOutcome
-  /** Readable breadcrumbs; unreadable files are reported by name and left where they are. */
+  /** Returns the readable breadcrumbs and the names of unreadable files, which are left in place. */
   list(): { readonly marks: readonly Breadcrumb[]; readonly unreadable: readonly string[] }
 }

@@ -2,8 +2,8 @@ import type { InsideFacts } from '../core/node-watchdog/inside.ts'
 import type { Failure, Result } from '../core/result.ts'
 
 /**
- * `host-key`: another machine answers than the one that was known. `not-configured`: the node has no address to be
- * reached at.
+ * `host-key` means that the SSH host key differs from the known one. `not-configured` means that the node has no SSH
+ * address.
  */
 export type ShellFailureCode =
   | 'not-configured'
@@ -17,20 +17,23 @@ export type ShellFailureCode =
   | 'failed'
   | 'malformed-answer'
 
-/** `mayHaveHappened`: it is not known whether it was done; look. */
+/** If `mayHaveHappened` is true, the command may have run, and the caller must check the node's state. */
 export type ShellFailure = Failure<{
   code: ShellFailureCode
   mayHaveHappened: boolean
 }>
 
-/** The few things that are ever done on a node from inside. Each looks again itself before it does anything. */
+/**
+ * The only commands that the watchdog runs on a node through this shell. Each one rechecks its preconditions on the
+ * node first.
+ */
 export const NODE_ACTS = ['mask-mux', 'stop-mux', 'unload-softdog', 'unmask-mux', 'start-mux', 'shut-down'] as const
 export type NodeAct = (typeof NODE_ACTS)[number]
 
-/** The inside of the nodes of one cluster. Nothing here throws; every call has a deadline of its own. */
+/** Provides shell access to the nodes of one cluster. No method throws, and every call has its own deadline. */
 export interface NodeShell {
   readonly cluster: string
-  /** Whether the node can be looked at from inside at all. */
+  /** Reports whether shell access is configured for the node. */
   reaches(node: string): boolean
   look(node: string, signal?: AbortSignal): Promise<Result<{ facts: InsideFacts }, ShellFailure>>
 }

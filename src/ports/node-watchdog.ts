@@ -4,24 +4,24 @@ import type { At } from '../core/time.ts'
 
 export type NodeWatchdogAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
-/** `cluster` may be missing where only one has a node of this name. */
+/** `cluster` may be omitted if only one cluster has a node with this name. */
 export type NodeName = { readonly cluster?: string; readonly node: string }
 
 export type DisarmRequest = NodeName & {
   readonly by: string
   readonly reason?: string
-  /** For a time; without it for good. */
+  /** How long the watchdog stays disarmed. If it is undefined, there is no time limit. */
   readonly forMs?: number
   readonly mode: 'freeze' | 'ignore'
   readonly acceptsQuorumLoss: boolean
 }
 
-/** What is being done about one node, or was done last. */
+/** The current or most recent disarm or arm operation on one node. */
 export type NodeWatchdogWork = {
   readonly row?: DisarmRow
-  /** It goes on: the end is not reached yet. */
+  /** True while the operation is still in progress. */
   readonly working: boolean
-  /** Oldest first; `id` grows by one. */
+  /** The steps so far, oldest first, with consecutive IDs. */
   readonly steps: readonly { readonly id: number; readonly at: At; readonly sentence: string }[]
 }
 
@@ -29,24 +29,26 @@ export type NodeWatchdogStatus = NodeWatchdogWork & {
   readonly cluster: string
   readonly facts: NodeFacts
   readonly armed: string
-  /** Of the audit, as far as they are about this node or its quorum. */
+  /** The audit findings that concern this node or its quorum. */
   readonly findings: readonly Finding[]
 }
 
-/** Disarms and arms the watchdogs of nodes, and remembers what is to be armed again. Nothing here throws. */
+/** Disarms and arms node watchdogs, and tracks which ones must be armed again. No method throws. */
 export interface NodeWatchdogs {
   rows(): readonly DisarmRow[]
-  /** Looks now: takes seconds. Undefined for a node that no cluster has. */
+  /** Fetches the current status, which takes several seconds. Returns undefined if no cluster has the node. */
   status(name: NodeName): Promise<NodeWatchdogStatus | undefined>
   work(name: NodeName): NodeWatchdogWork | undefined
-  /** Answers once it is begun or refused; `work` shows how it goes on. */
+  /** Resolves once disarming has started or was refused. Use `work` to follow its progress. */
   disarm(request: DisarmRequest): Promise<NodeWatchdogAnswer>
-  /** Why `disarm` would do nothing, by the same look at the cluster; undefined where it would begin. */
+  /**
+   * Runs the same checks as `disarm` and returns the reason why it would do nothing, or undefined if it would start.
+   */
   whyNotDisarm(request: DisarmRequest): Promise<NodeWatchdogAnswer | undefined>
   arm(name: NodeName & { readonly by: string }): Promise<NodeWatchdogAnswer>
 }
 
-/** Where it is remembered. A row that was put is on disk. */
+/** Stores the disarm records. A row is on disk once `put` returns true. */
 export interface DisarmStore {
   load(): readonly DisarmRow[]
   put(row: DisarmRow): boolean

@@ -7,17 +7,17 @@ export type { Message, MessageAlert }
 
 export type SendRequest = {
   readonly message: Message
-  /** Plain text, as short as it gets: the rich form was refused. */
+  /** Requests minimal plain text, because the service rejected the formatted message. */
   readonly plain: boolean
-  /** What an earlier try of this message got through, as that try answered it. */
+  /** The progress that an earlier attempt returned for this message. */
   readonly progress?: string
-  /** The message of this channel that is to be changed, as its sending answered it. Only where `edits`. */
+  /** The reference of the earlier message to edit. It is only set if the notifier supports `edits`. */
   readonly edit?: string
-  /** With `edit`: nothing in it is news, so that nobody is to hear of it. */
+  /** True if the edit contains nothing new, so it must not notify anyone. */
   readonly update?: boolean
 }
 
-/** Stable codes of why a channel did not take a message; also metric labels. */
+/** The stable codes for why a channel did not accept a message. They are also metric labels. */
 export const NOTIFY_FAILURES = [
   'unreachable',
   'timeout',
@@ -36,12 +36,15 @@ export const NOTIFY_FAILURES = [
 export type NotifyFailure = (typeof NOTIFY_FAILURES)[number]
 
 /**
- * What came of a try. `ref` is what `edit` and `readBack` need later; opaque to everybody else. `note`: it was taken, but
- * not wholly, such as for one of two recipients; a sentence for people. `rest`: so far it came, and whoever is left is worth
- * another try, which has it as its `progress`; whoever has it gets it no second time.
- * `advice`: `later`, try the same again (not before `retryAfterMs`); `plain`, the form was refused, plain text may pass;
- * `anew`, the message to edit is gone, send a new one; `never`, this message will never pass.
- * The sentence is for people and holds no secret, no token and no address with one in it.
+ * The result of one attempt to send a message.
+ *
+ * On success, `ref` is an opaque reference for `edit` and `readBack`. `note` tells users if the message was only partly
+ * accepted, for example for one of two recipients. `rest` is set if the remaining recipients are worth a retry, which
+ * gets it as `progress` and skips those who already have the message.
+ *
+ * On failure, `advice` says what to do next: retry no sooner than `retryAfterMs` (`later`), retry as plain text
+ * (`plain`), send a new message because the one to edit is gone (`anew`), or give up (`never`). The sentence is shown
+ * to users and contains no secrets, not even inside a URL.
  */
 export type SendOutcome = Result<
   { ref?: string; note?: string; rest?: string },
@@ -49,7 +52,7 @@ export type SendOutcome = Result<
     code: NotifyFailure
     advice: 'later' | 'plain' | 'anew' | 'never'
     retryAfterMs?: number
-    /** It may have arrived all the same. */
+    /** True if the message may have arrived despite the failure. */
     mayHaveArrived: boolean
     progress?: string
   }>
@@ -58,59 +61,63 @@ export type SendOutcome = Result<
 export type ReadBack = Result<{ found: boolean }>
 
 /**
- * One of the servers of a channel that keeps alerts as states, and forgets what it is not sent again. Calls are carried out in
- * their order, however many there are.
+ * One server of a stateful channel, which expires alerts unless they are resent. Concurrent calls are executed in
+ * order.
  */
 export interface StateServer {
-  /** Host and port. */
+  /** The server's host and port. */
   readonly name: string
-  /** What fires is taken for resolved if it is not sent again for so long. */
+  /** The time after which the server considers a firing alert resolved unless it is resent. */
   readonly forgetsMs: number
-  /** How many calls it has not taken so far. */
+  /** The number of calls that the server has not accepted so far. */
   readonly missed: number
-  /** Why it did not take the last one. */
+  /** The reason why the last call failed. */
   readonly trouble: { readonly code: NotifyFailure; readonly sentence: string } | undefined
-  /** Without an alert: only whether it can be reached again. */
+  /** Sends alerts to the server. A request without alerts only checks whether the server is reachable again. */
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
 }
 
-/** A channel. One call at a time; each ends within the integration's own timeout or when `signal` aborts. Never throws. */
+/**
+ * Sends messages to one channel, one call at a time. Each call ends within the integration's timeout or when `signal`
+ * aborts, and never throws.
+ */
 export interface Notifier {
   readonly name: string
   readonly type: string
   /**
-   * It can change a message that it sent. `end`: it can only take it back, which is asked of it once all that the message
-   * reports is over or acknowledged; with news it posts those as well.
+   * Whether the notifier can edit a message after sending it. `end` means that it can only withdraw the message, which
+   * is requested once all its alerts are resolved or acknowledged. If the request also has new events, the notifier
+   * posts those too.
    */
   readonly edits: boolean | 'end'
   /**
-   * Where the service keeps alerts as states: what was sent has to be repeated to each of its servers again and again, and `send`
-   * is done once one of them has it.
+   * The servers of a stateful service. Alerts must be resent to each of them periodically, and `send` succeeds once one
+   * of them has accepted the message.
    */
   readonly servers?: readonly StateServer[] | undefined
   send(request: SendRequest, signal: AbortSignal): Promise<SendOutcome>
-  /** Looks whether a message is there, where the channel's API allows that. */
+  /** Checks whether a message exists in the channel, if the channel's API allows that. */
   readBack?(ref: string, signal: AbortSignal): Promise<ReadBack>
   close(): Promise<void>
 }
 
-/** Settings out of a short URL such as `ntfy://host/topic`, or a sentence that says what is wrong, without the URL. */
+/** The settings parsed from a short URL such as `ntfy://host/topic`, or an error that does not include the URL. */
 export type FromUrl<Settings> = Result<{ settings: Settings }>
 
 /** Declares a kind of channel. */
 export interface ChannelDriver<Settings = unknown> {
   readonly type: string
-  /** Without `name`, `type`, `local` and `rate`, which belong to every channel. */
+  /** The driver's settings, excluding `name`, `type`, `local` and `rate`, which are common to all channels. */
   readonly schema: SettingsSchema<Settings>
-  /** What the service lets through, unless the configuration says otherwise. */
+  /** The service's default rate limit, which the configuration can override. */
   readonly rate: Rate
-  /** It works without the uplink, unless the configuration says otherwise. */
+  /** Whether the channel works without the internet uplink. The configuration can override this. */
   readonly local?: boolean
-  /** It hands alerts to something that sends them back, so it reaches no person by itself. */
+  /** True if the channel passes alerts to a system that sends them back, so it does not reach a person by itself. */
   readonly loops?: boolean
-  /** Of short URLs, without the colon. Empty: there is no short form. */
+  /** The schemes of the driver's short URLs, without the colon. The list is empty if there is no short form. */
   readonly schemes: readonly string[]
   fromUrl?(url: URL): FromUrl<Settings>
-  /** Imports the implementation. Nothing is sent yet, and no secret is revealed. */
+  /** Loads the implementation and creates the notifier, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<Notifier>
 }

@@ -9,25 +9,25 @@ import type { At } from '../core/time.ts'
 export type SharedResult<Value = unknown> = Result<Value, CodedFailure>
 
 export type SharedWrite = {
-  /** Nothing is written unless each of these keys has this text; undefined: unless it is missing. */
+  /** The write only happens if each of these keys has the given value. Undefined means that the key must not exist. */
   readonly expect: Readonly<Record<string, string | undefined>>
-  /** An undefined text removes its key. */
+  /** The keys to write. An undefined value deletes its key. */
   readonly put: readonly (readonly [string, string | undefined])[]
-  /** The keys go with this lease. */
+  /** The lease to attach the keys to. They are deleted when it expires. */
   readonly lease?: string
 }
 
 /**
- * What the instances agree by: etcd, with keys relative to the configured prefix. Every call is linearizable, ends within
- * its own deadline and never rejects. A write that failed may have been carried out, or may still be.
+ * The etcd store through which the instances coordinate. Keys are relative to the configured prefix. Every call is
+ * linearizable, has its own deadline and never rejects. A failed write may have been applied, or may be applied later.
  */
 export interface SharedStore {
   grant(): Promise<SharedResult<{ lease: string }>>
   renew(lease: string): Promise<SharedResult<{ isAlive: boolean }>>
   revoke(lease: string): Promise<SharedResult>
-  /** All keys in these folders, as of one moment. */
+  /** Reads a consistent snapshot of all keys in these folders. */
   read(folders: readonly string[]): Promise<SharedResult<{ entries: Entries }>>
-  /** `found`: what the expected keys hold instead, where it was not written. */
+  /** Writes conditionally. If a condition fails, `found` holds the actual values of the expected keys. */
   write(write: SharedWrite): Promise<SharedResult<{ isWritten: boolean; found: Entries }>>
   close(): void
 }
@@ -36,7 +36,7 @@ export type Permit = Result<unknown, CodedFailure<'not-leader'>>
 
 export const TERM_OVER = failure('not-leader', 'This instance no longer leads.')
 
-/** The answer to an order that was taken, where etcd did not confirm it. */
+/** Returns the failure for an order that was accepted locally but not confirmed by etcd. */
 export function notCopied({ sentence }: Failure): CodedFailure<'not-copied'> {
   return failure(
     'not-copied',
@@ -44,22 +44,33 @@ export function notCopied({ sentence }: Failure): CodedFailure<'not-copied'> {
   )
 }
 
-/** Lets only the leader act. */
+/** Ensures that only the leader acts. */
 export interface Gate {
-  /** Why this instance does not act, by what it last heard from etcd; undefined on the leader. */
+  /**
+   * Returns the reason why this instance must not act, based on the last response from etcd, or undefined on the
+   * leader.
+   */
   refusal(): string | undefined
-  /** Copies all that was decided so far, and resolves once etcd has confirmed that this instance still leads. */
+  /**
+   * Replicates all decisions made so far, and resolves once etcd has confirmed that this instance is still the leader.
+   */
   permit(): Promise<Permit>
 }
 
-/** What the engine of one of several instances asks. */
+/** The leader election as the engine sees it when several instances run. */
 export interface Leadership extends Gate {
-  /** The same object for as long as this instance leads without a break; undefined while it does not. */
+  /**
+   * An object whose identity stays the same during one uninterrupted leadership term. Undefined if this instance is not
+   * the leader.
+   */
   readonly term: object | undefined
   decide(state: State, input: Input, now: At, slice?: Slice): Decision
-  /** Asked when a command is next for its device. */
+  /** Confirms that a command may be sent. It is called when the command reaches the front of its device's queue. */
   permitCommand(command: Command): Promise<Permit>
-  /** Pays what nobody else is known to pay, unless `signal` aborts, and hands the lead over without waiting for the lease. */
+  /**
+   * Switches on the outlets that no other instance is known to switch on, unless `signal` aborts. It then gives up the
+   * leadership without waiting for the lease to expire.
+   */
   stop(signal: AbortSignal): Promise<void>
 }
 
@@ -69,7 +80,7 @@ export type InstanceStatus = {
   readonly version: string
   readonly url?: string
   readonly problems: readonly string[]
-  /** The parts in which its configuration differs from this instance's. */
+  /** The sections in which that instance's configuration differs from the local one. */
   readonly differences: readonly string[]
   readonly heardAt: At
   readonly sightings: Sightings
@@ -79,18 +90,18 @@ export type PairStatus = {
   readonly name: string
   readonly role: Role
   readonly leader?: { readonly name: string; readonly url?: string; readonly since?: At }
-  /** Why etcd cannot be used. */
+  /** The reason why etcd cannot be used. */
   readonly trouble?: string
   readonly degradation?: string
   readonly mismatch?: string
   readonly uncopiedRows: number
-  /** How long the last transaction of this leader took. */
+  /** The duration of this leader's last etcd transaction. */
   readonly transactionMs?: number
-  /** By name, this one among them. */
+  /** All instances including this one, sorted by name. */
   readonly instances: readonly InstanceStatus[]
 }
 
-/** What the faces may ask. */
+/** The view of the leader election that the API, the command line and the web page use. */
 export interface PairFace extends Gate {
   status(): PairStatus
 }

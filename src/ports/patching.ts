@@ -2,14 +2,14 @@ import type { InventoryHost } from '../core/patching/inventory.ts'
 import type { PatchReport, PatchRun } from '../core/patching/run.ts'
 import type { Result } from '../core/result.ts'
 
-/** `cluster` may be left out where only one has a guest of that number. */
+/** `cluster` may be omitted if only one cluster has a guest with that number. */
 export type GuestRequest = { readonly cluster?: string; readonly vmid: number } & (
   | { readonly action: 'protect'; readonly maxBackupAgeMs: number }
   | { readonly action: 'roll-back'; readonly snapshot: string }
   | { readonly action: 'release' }
 )
 
-/** All but the sentence come only with `protect`. */
+/** All fields except `sentence` are only set for `protect`. */
 export type GuestAnswer = Result<{
   sentence: string
   snapshot?: string
@@ -18,14 +18,14 @@ export type GuestAnswer = Result<{
   runsWatchdog?: boolean
 }>
 
-/** What the watchdog does for Ansible, which patches the guests. */
+/** The operations that the watchdog offers to Ansible, which patches the guests. */
 export interface Patching {
   inventory(): Promise<Result<{ hosts: readonly InventoryHost[] }>>
-  /** Answers when Proxmox's task has ended. */
+  /** Runs the action and resolves when the Proxmox task has ended. */
   act(request: GuestRequest): Promise<GuestAnswer>
-  /** Answers the summary of the run. */
+  /** Records a patch run and returns its summary. */
   report(report: PatchReport): Result<{ sentence: string }>
 }
 
-/** Newest first. */
+/** The recorded patch runs, newest first. */
 export type PatchRuns = readonly PatchRun[]

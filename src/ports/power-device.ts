@@ -4,7 +4,7 @@ import type { SettingsSchema } from './settings.ts'
 
 export { OFF_LEAVES_WITHIN_MS, type ReportedFault } from '../core/state/features/power.ts'
 
-/** Why a device call failed. Stable: also a metric label. */
+/** The stable codes for why a device call failed. They are also metric labels. */
 export const DEVICE_ERROR_CODES = [
   'unreachable',
   'timeout',
@@ -20,11 +20,14 @@ export const DEVICE_ERROR_CODES = [
 ] as const
 export type DeviceErrorCode = (typeof DEVICE_ERROR_CODES)[number]
 
-/** `sentence` is for people and never holds a secret. */
+/** `sentence` is shown to users and never contains a secret. */
 export type DeviceError = {
   readonly code: DeviceErrorCode
   readonly sentence: string
-  /** Whether a command may have reached the device all the same (a timeout after sending), or still may. */
+  /**
+   * True if the command may have reached the device despite the error, or may still reach it, as with a timeout after
+   * sending.
+   */
   readonly mayHaveLanded: boolean
 }
 
@@ -37,10 +40,10 @@ export function deviceFailure(error: DeviceError): Outcome<never> {
 export type OutletReading = {
   readonly outlet: string
   readonly state: 'on' | 'off' | 'unknown'
-  /** Watts drawn; missing where there is no meter. */
+  /** The power draw in watts. Undefined if the outlet has no meter. */
   readonly watts?: number
   readonly alias?: string
-  /** What the device's status and settings say against this outlet. Missing if there is nothing. */
+  /** The problems with this outlet that the device's status and settings reveal. Undefined if there are none. */
   readonly faults?: readonly ReportedFault[]
 }
 
@@ -53,34 +56,37 @@ export function reportedFaults(
 }
 
 export type DeviceIdentity = {
-  /** What the device says of itself and cannot easily share with another: pinned on first use. */
+  /** The unique ID that the device reports. It is pinned on first use. */
   readonly deviceId: string
   readonly model: string
   readonly firmware?: string
-  /** How it was spoken to, such as `klap-v2`. */
+  /** The protocol that was used, such as `klap-v2`. */
   readonly transport?: string
   readonly outlets: readonly OutletReading[]
 }
 
 /**
- * A power device. Calls are queued by the caller, one at a time a device. Every call ends within the driver's own
- * timeout or when `signal` aborts; expected failures are values. An acknowledgement is not success: `turnOff` and
- * `turnOn` read back and answer what they read.
+ * A power device. The caller serializes the calls to each device. Every call ends within the driver's timeout or when
+ * `signal` aborts, and expected failures are returned as values. An acknowledgement does not prove success, so
+ * `turnOff` and `turnOn` read the state back and return it.
  */
 export interface PowerDevice {
   readonly name: string
   readonly driver: string
-  /** What `readAll` leaves out is not there. Missing where a device may have outlets that it does not list. */
+  /**
+   * True if `readAll` lists every outlet that exists. Undefined if the device may have outlets that it does not list.
+   */
   readonly listsAll?: boolean
-  /** Leaves the device ready for an order: what has to be set up before one can leave, such as a session, stands then. */
+  /** Identifies the device and completes any setup that a command needs, such as opening a session. */
   identify(signal: AbortSignal): Promise<Outcome<DeviceIdentity>>
-  /** All outlets; with `watts` where the device has a meter. */
+  /** Reads all outlets, including `watts` if the device has a meter. */
   readAll(signal: AbortSignal): Promise<Outcome<readonly OutletReading[]>>
   read(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>>
   /**
-   * Nothing leaves for the device later than `withinMs` (`OFF_LEAVES_WITHIN_MS` where it is not given) after the call;
-   * then it fails, with `mayHaveLanded` saying whether anything had left. When `signal` aborts, what can be taken back is.
-   * `onAfterSeconds` repeats what `arm` was given, for devices whose timer can only be set along with the OFF.
+   * Switches an outlet off. No request is sent later than `withinMs` (default `OFF_LEAVES_WITHIN_MS`) after the call.
+   * After that the call fails, and `mayHaveLanded` says whether anything was sent. If `signal` aborts, the driver
+   * cancels whatever it still can. `onAfterSeconds` repeats the value passed to `arm`, for devices whose timer can only
+   * be set together with the OFF.
    */
   turnOff(
     outlet: string,
@@ -89,13 +95,19 @@ export interface PowerDevice {
     onAfterSeconds?: number,
   ): Promise<Outcome<OutletReading>>
   turnOn(outlet: string, signal: AbortSignal): Promise<Outcome<OutletReading>>
-  /** Arms a timer inside the device that turns the outlet on after `seconds`. Missing or `not-supported` where it cannot. */
+  /**
+   * Arms a timer in the device that turns the outlet on after `seconds`. If the device has no timer, the method is
+   * undefined or fails with `not-supported`.
+   */
   arm?(outlet: string, seconds: number, signal: AbortSignal): Promise<Outcome<void>>
   disarm?(outlet: string, signal: AbortSignal): Promise<Outcome<void>>
   close(): Promise<void>
 }
 
-/** `required`: a strip. `none`: one switch, such as a BMC. `names`: the only outlets that there are. */
+/**
+ * Describes how a device's outlets are addressed. An outlet is `required` for a strip, and `none` is for a single
+ * switch such as a BMC. If `names` is set, it lists all valid outlets.
+ */
 export type Addressing = {
   readonly outlet: 'required' | 'none' | 'optional'
   readonly names?: readonly string[]
@@ -103,37 +115,43 @@ export type Addressing = {
   readonly hub?: string
 }
 
-/** How a secret travels unencrypted: the address that it goes `to`, a phrase such as `over plain HTTP`, and what to do. */
+/**
+ * Describes a secret that is sent unencrypted: its destination (`to`), a phrase such as `over plain HTTP` (`how`), and
+ * the remedy.
+ */
 export type SecretInClear = { readonly to: string; readonly how: string; readonly remedy: string }
 
 /** Declares a kind of power device. */
 export interface PowerDriver<Settings = unknown> {
   readonly driver: string
-  /** Without `name`, `driver` and `outlets`, which belong to every device. */
+  /** The driver's settings, excluding `name`, `driver` and `outlets`, which are common to all devices. */
   readonly schema: SettingsSchema<Settings>
-  /** Whether a host must name an outlet of the device. `written` is not validated yet. */
+  /** Returns whether a host must name an outlet of the device. `written` has not been validated yet. */
   addressing(written: Readonly<Record<string, unknown>>): Addressing
-  /** What the driver talks to (an address, a program): changing it retargets every host on the device. */
+  /** Returns the address or program that the driver talks to. Changing it retargets every host on the device. */
   endpoint(settings: Settings): string
-  /** Undefined if these settings send no secret unencrypted. Missing if the driver never does. */
+  /** Returns undefined if these settings send no secret unencrypted. A driver that never does so omits this method. */
   secretInClear?(settings: Settings): SecretInClear | undefined
-  /** The longest that one OFF or ON can take, retries included: ambiguity settles after this, milliseconds. */
+  /**
+   * Returns the maximum duration of one OFF or ON in milliseconds, including retries. After this time, a command with
+   * an unknown outcome can no longer take effect.
+   */
   slowestCommandMs(settings: Settings): number
-  /** Imports the implementation. Nothing is sent yet, and no secret is revealed. */
+  /** Loads the implementation and creates the device, without sending anything or reading any secret. */
   create(name: string, settings: Settings): Promise<PowerDevice>
-  /** Imports what `init` and `discover` need. Missing where a device is configured by hand. */
+  /** Loads the code that `init` and `discover` need. Undefined for devices that must be configured by hand. */
   setup?(): Promise<DeviceSetup<Settings>>
 }
 
-/** What the command line says about a device that is not configured yet. */
+/** The command line options that describe a device that is not configured yet. */
 export type SetupTarget = {
-  /** As it was typed. */
+  /** The address as the user typed it. */
   readonly address: string
   readonly port?: number
   readonly username?: string
-  /** Refers to the password or token; missing where none was given. */
+  /** A reference to the password or token. Undefined if none was given. */
   readonly secret?: { readonly env: string }
-  /** From `--set`. They are added to the driver's section, and replace its keys of the same name. */
+  /** The values from `--set`. They are added to the driver's section and replace keys of the same name. */
   readonly overrides: Readonly<Record<string, unknown>>
 }
 
@@ -145,7 +163,7 @@ export type SectionKey = {
   readonly comment?: string
 }
 
-/** `section` holds the keys that select it. */
+/** One switch of a hub. `section` holds the configuration keys that select it. */
 export type HubSwitch = OutletReading & { readonly section?: readonly SectionKey[] }
 
 export type Inspected = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: readonly HubSwitch[] }
@@ -154,9 +172,9 @@ export type Inspected = Omit<DeviceIdentity, 'outlets'> & { readonly outlets: re
 export type SearchedNetwork = {
   readonly bindAddress: string
   readonly broadcastAddress: string
-  /** Where mDNS questions go. */
+  /** The destination of mDNS queries. */
   readonly mdns: { readonly address: string; readonly port: number }
-  /** Where SSDP searches go; none is made without it. */
+  /** The destination of SSDP searches. If it is undefined, no SSDP search is sent. */
   readonly ssdp?: { readonly address: string; readonly port: number }
   readonly waitMs: number
 }
@@ -168,11 +186,11 @@ export type FoundDevice = {
   readonly alias?: string
   readonly deviceId?: string
   readonly protocol?: string
-  /** Why it cannot serve as a power device. */
+  /** The reason why the device cannot serve as a power device. */
   readonly unusable?: string
 }
 
-/** What `init` and `discover` need of a driver. The daemon never loads it. */
+/** The part of a driver that `init` and `discover` use. The daemon never loads it. */
 export interface DeviceSetup<Settings = unknown> {
   /** The device's name in a new configuration, such as `strip` or `bmc`. */
   readonly name: string
@@ -183,19 +201,22 @@ export interface DeviceSetup<Settings = unknown> {
     /** Whether the secret is always needed, only along with a user name, or once the device asks for it. */
     readonly needed: 'always' | 'with-username' | 'on-demand'
     readonly usernameVariable?: string
-    /** Shown when the device asks for a login and none was given. */
+    /** The hint that is shown when the device asks for a login and none was given. */
     readonly hint: string
   }
   /** One sentence on how outlets are numbered or named. */
   readonly numbering?: string
-  /** What is printed on the device beside an outlet. */
+  /** Returns the label that is printed next to an outlet on the device. */
   label?(outlet: string): string
-  /** The keys of its section. They are validated by the driver's schema, and the device is read with exactly these. */
+  /**
+   * Returns the keys of the device's configuration section. The driver's schema validates them, and the device is read
+   * with exactly these settings.
+   */
   section(target: SetupTarget): Promise<Outcome<readonly SectionKey[]>>
-  /** Lists what the device offers, where that is more than `identify` reports. */
+  /** Lists the device's outlets, for devices that offer more than `identify` reports. */
   inspect?(settings: Settings): Promise<Outcome<Inspected>>
-  /** For a hub, each of whose switches is a power device of its own: the keys that `inspect` needs to list them. */
+  /** The settings that `inspect` needs to list the switches of a hub, each of which is a separate power device. */
   readonly hubSchema?: z.ZodType
-  /** Missing where such devices do not announce themselves. */
+  /** Searches a network for devices. Undefined if these devices do not announce themselves. */
   search?(network: SearchedNetwork): Promise<Outcome<readonly FoundDevice[]>>
 }

@@ -1,30 +1,33 @@
 import type { Evidence, Proof, Says } from '../core/state/features/evidence.ts'
 import type { SettingsSchema } from './settings.ts'
 
-/** One thing to ask in a round: an address with the settings of its probe (already validated by its schema). */
+/** An address to probe in a round, with its validated probe settings. */
 export type ProbeTarget<Settings = unknown> = {
-  /** Unique in a round: `HOST/PROBE`. */
+  /** An ID of the form `HOST/PROBE`, which is unique within a round. */
   readonly id: string
   readonly address: string
   readonly settings: Settings
 }
 
-/** What one target answered. An expected failure is an answer, never a throw. */
+/** The result of probing one target. Expected failures are reported as results and never thrown. */
 export type ProbeAnswer = {
   readonly id: string
   readonly says: Says
-  /** What was proven by life, which may be less than the probe hopes for (a TCP accept without the banner: kernel). */
+  /**
+   * The layer that the reply proves to be alive. It can be less than the probe aims for: an accepted TCP connection
+   * without the banner only proves the kernel.
+   */
   readonly proves: Proof
   readonly durationMs: number
-  /** A few words for people. */
+  /** A short description for users. */
   readonly detail: string
-  /** It could not be asked since its address is a name that nobody knows: the trouble is of this target alone. */
+  /** True if the target's host name does not exist. The failure then affects only this target. */
   readonly noSuchName?: boolean
 }
 
 /**
- * A probe kind: asks all its targets of one round together. It must answer for every target once, within `deadlineMs`
- * of the call; it never throws for what a network or a missing program can do.
+ * One kind of probe, which checks all its targets of a round together. It must return exactly one result per target
+ * within `deadlineMs`. It never throws for network errors or a missing program.
  */
 export interface Probe<Settings = unknown> {
   readonly kind: string
@@ -32,23 +35,26 @@ export interface Probe<Settings = unknown> {
   close(): Promise<void>
 }
 
-/** Asks many hosts at once through every probe they have. */
+/** Runs all probes of many hosts concurrently. */
 export interface Probing {
   /**
-   * Asks every host and reference, or only `hosts`. Answers for every probe within `deadlineMs`, whatever happens;
-   * a probe that could not be run answers `probe-broken`.
+   * Probes every host and reference, or only `hosts`. It always returns a result for every probe within `deadlineMs`. A
+   * probe that could not run is reported as `probe-broken`.
    */
   ask(round: number, deadlineMs: number, signal: AbortSignal, hosts?: readonly string[]): Promise<readonly Evidence[]>
 }
 
-/** Declares a kind of probe. `Deps` is what a test may replace. */
+/** Declares a kind of probe. `Deps` holds the dependencies that a test may replace. */
 export interface ProbeDriver<Settings = unknown, Deps = unknown> {
   readonly kind: string
   readonly schema: SettingsSchema<Settings>
-  /** The most that an answer with these settings can prove (a TCP accept without a banner: the kernel only). */
+  /**
+   * Returns the most that a reply can prove with these settings. For example, TCP without a banner only proves the
+   * kernel.
+   */
   provesWith(settings: Settings): Proof
-  /** The longest that one probe waits, milliseconds. An interval has to be longer. */
+  /** Returns the longest time that one probe waits, in milliseconds. The check interval must be longer. */
   maxMs(settings: Settings): number
-  /** Imports the implementation. Nothing is sent yet. */
+  /** Loads the implementation and creates the probe, without sending anything. */
   create(deps?: Deps): Promise<Probe<Settings>>
 }

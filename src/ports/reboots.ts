@@ -1,15 +1,15 @@
 import type { CodedFailure, Result } from '../core/result.ts'
 import type { JudgedReboot } from './journal-tails.ts'
 
-/** One reboot of a node: `boot` counts back from the newest, which is -1. */
+/** One reboot of a node. `boot` counts back from the newest, which is -1. */
 export type KnownReboot = JudgedReboot & { readonly boot: number }
 
-/** What is known of the reboots of one node, newest first; or why that is not available. */
+/** The known reboots of one node, newest first, or the reason why they are unavailable. */
 export type RebootsAnswer = Result<
   {
     cluster: string
     node: string
-    /** Ours, where it is one that we watch. */
+    /** The configured host name, if the node is a monitored host. */
     host?: string
     reboots: readonly KnownReboot[]
   },

@@ -4,7 +4,7 @@ export type KeyState = 'delivered' | 'held' | 'unknown'
 
 export type RelayAnswer = Result<{ states: Readonly<Record<string, KeyState>> }, CodedFailure>
 
-/** The other relay: an authenticated question which of these events it has delivered. Never throws. */
+/** An authenticated client that asks the other relay which events it has delivered. It never throws. */
 export interface RelayPeer {
   ask(keys: readonly string[], signal: AbortSignal): Promise<RelayAnswer>
 }

@@ -1,9 +1,12 @@
 import type { z } from 'zod'
 
-/** A driver's keys in the configuration: a strict object, every key described. Durations come out as milliseconds. */
+/**
+ * The schema of a driver's configuration: a strict object in which every key has a description. Durations are parsed to
+ * milliseconds.
+ */
 export type SettingsSchema<Settings> = z.ZodObject & z.ZodType<Settings>
 
-/** What a schema yields, read-only. A secret is anything that can be revealed, since it may come from a short URL. */
+/** The output type of a schema. A secret is any value with a `reveal` method, because it may come from a short URL. */
 export type SettingsOf<Schema extends z.ZodType> = Loosened<z.output<Schema>>
 
 type Loosened<Value> = Value extends { reveal(): string }

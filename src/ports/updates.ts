@@ -5,22 +5,25 @@ import type { UpdateForecast } from '../core/updates/forecast/types.ts'
 
 export type PlanAnswer = Result<{ forecast: UpdateForecast }, CodedFailure>
 
-/** What people may ask about rolling updates. Runs, live and ended, are in the state. Nothing here throws. */
+/** The operator's controls for rolling updates. Current and past runs are in the state. No method throws. */
 export interface UpdatesControl {
-  /** Answers after the commit. */
+  /** Submits an order and resolves after the commit. */
   order(order: UpdateOrder): Promise<OrderAnswer>
-  /** Runs `apt-get update` on the hosts and changes nothing else. Takes minutes where a mirror hangs. */
+  /** Runs `apt-get update` on the hosts and changes nothing else. It can take minutes if a mirror hangs. */
   plan(options: RunOptions): Promise<PlanAnswer>
-  /** 0 while a window is open, and where none is configured. */
+  /** Returns the time until the next update window, or 0 if a window is open or none is configured. */
   windowOpensInMs(): number
 }
 
-/** What the engine needs for updates, once that code is loaded. */
+/** The rolling update logic that the engine uses once it has been loaded. */
 export interface UpdatesPart {
   readonly step: Slice
 }
 
-/** `code` is stable; `intent` is the power operation that carries the order out, where it is already made. */
+/**
+ * The response to an order. `code` is stable. `intent` is the ID of the power operation that executes the order, if it
+ * exists yet.
+ */
 export type OrderAnswer = {
   readonly ok: boolean
   readonly code: string

@@ -2,41 +2,44 @@ import type { UpsReading } from '../core/state/features/ups-site.ts'
 
 export type UpsAnswer = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
-/** The UPSes that are configured. Nothing here throws. */
+/** Monitors and controls the configured UPSes. No method throws. */
 export interface UpsWatch {
-  /** Looks at every UPS by its rhythm and gives each reading to `listener`, until it is closed. */
+  /** Polls every UPS at its interval and passes the readings to `listener` until the watch is closed. */
   start(listener: (readings: readonly UpsReading[]) => void): void
-  /** Looks now: somebody has heard that something has changed. */
+  /** Polls immediately, because a change was reported. */
   poke(): void
-  /** As last read, by our name of the UPS: what NUT calls them. */
+  /** Returns the most recent NUT variables of the UPS with this configured name. */
   variables(ups: string): Readonly<Record<string, string>>
-  /** Says to upsd that this host draws from its UPS, so that the primary waits for it; and that it does no more. */
+  /**
+   * Logs in to upsd for a host that draws power from the UPS, so that the primary waits for that host. `release` logs
+   * it out.
+   */
   hold(ups: string, host: string): void
   release(ups: string, host: string): void
-  /** By host: whether its LOGIN is held, and where upsd refuses it, why. */
+  /** Returns the state of each host's LOGIN, with the reason if upsd refuses it. */
   logins(ups: string): Readonly<Record<string, { readonly held: boolean; readonly refused?: string }>>
-  /** Commands that the UPS takes at once, such as `test.battery.start.quick`. */
+  /** Lists the instant commands that the UPS supports, such as `test.battery.start.quick`. */
   commands(ups: string): Promise<UpsAnswer & { readonly commands: readonly string[] }>
   command(ups: string, command: string): Promise<UpsAnswer>
-  /** Sets what can be set, such as `battery.charge.low`. */
+  /** Sets a writable variable, such as `battery.charge.low`. */
   set(ups: string, variable: string, value: string): Promise<UpsAnswer>
-  /** Says FSD as the primary: everybody who watches the UPS shuts down, and so do we. */
+  /** Sends FSD as the primary, which shuts down every client of the UPS, including this one. */
   forceShutdown(ups: string): Promise<UpsAnswer>
   close(): Promise<void>
 }
 
-/** Something of the plan for power failures that was tried without doing it. */
+/** One part of the power failure plan that was checked without being executed. */
 export type RehearsedPart = {
-  /** The UPS, cluster or host that it is about. */
+  /** The UPS, cluster or host that was checked. */
   readonly about: string
-  /** `hint`: it is no trouble, but worth knowing. */
+  /** `hint` marks a result that is worth knowing but is not a problem. */
   readonly result: 'ok' | 'hint' | 'failed'
   readonly sentence: string
 }
 
-/** What people may ask about UPSes. Nothing here throws. */
+/** The operator's controls for UPSes. No method throws. */
 export interface UpsControl extends Pick<UpsWatch, 'variables' | 'commands' | 'command' | 'set' | 'forceShutdown'> {
-  /** Reads each UPS now, since something may have changed. */
+  /** Polls each UPS immediately, because something may have changed. */
   look(): void
   /** Checks on the real systems whether each part of the plan could be done, and changes nothing. */
   rehearse(): Promise<readonly RehearsedPart[]>

@@ -5,22 +5,28 @@ import type { GuestBoot, GuestInspection, VmSample, WatchdogSettings } from '../
 export type Vm = { readonly node: string; readonly vmid: number }
 
 /**
- * `agent-no-reply`: the node asked the agent, which did not answer. `agent-error`: it answered, but could not or may
- * not do that. `agent-missing`: the VM is configured without one.
+ * `agent-no-reply` means that the guest agent did not respond to the node. `agent-error` means that it responded with
+ * an error or a refusal. `agent-missing` means that the VM is configured without an agent.
  */
 export type VmFailure = ApiFailure | 'agent-no-reply' | 'agent-error' | 'agent-missing'
 export type VmOutcome<T = unknown> = Result<{ value: T }, CodedFailure<VmFailure>>
 
-/** Reads the VMs of one cluster and asks their agents. Nothing here throws, and no call that may have arrived is repeated. */
+/**
+ * Reads the VMs of one cluster and queries their guest agents. No method throws, and a request that may have arrived is
+ * never retried.
+ */
 export interface VmApi {
-  /** All VMs of a node, in one call. */
+  /** Samples all VMs of a node in one request. */
   samples(node: string): Promise<VmOutcome<readonly VmSample[]>>
   sample(vm: Vm): Promise<VmOutcome<VmSample>>
   settings(vm: Vm): Promise<VmOutcome<WatchdogSettings>>
   ping(vm: Vm): Promise<VmOutcome>
-  /** `debian`, `mswindows`. */
+  /** Returns the ID of the guest's operating system, such as `debian` or `mswindows`. */
   systemId(vm: Vm): Promise<VmOutcome<string>>
-  /** Only reads files. `known` saves reading again what cannot change within a boot. */
+  /**
+   * Returns the guest's boot information by reading files only. Passing `known` avoids rereading values that cannot
+   * change during a boot.
+   */
   boot(vm: Vm, known?: GuestBoot): Promise<VmOutcome<GuestBoot>>
   inspect(vm: Vm): Promise<VmOutcome<GuestInspection>>
 }

@@ -7,10 +7,10 @@ import type { HostUpdater } from './host-updater.ts'
 import type { NodeAct, NodeShell, ShellFailure } from './node-shell.ts'
 import type { Vm, VmApi, VmOutcome } from './vms.ts'
 
-// These interfaces add to the read-only ports everything that changes a cluster. Only the runner in engine/actions/ may
-// call them, which test/tidy.test.ts enforces. Nothing here throws.
+// These interfaces extend the read-only ports with every method that changes a cluster. Only the runner in
+// engine/actions/ may call them, which test/tidy.test.ts enforces. No method throws.
 
-/** Has the end of its task if the action is waited for, such as starting or stopping a guest. */
+/** Contains the task's result for actions that wait for their task, such as starting or stopping a guest. */
 export type ActOutcome = ApiOutcome<TaskEnd | undefined>
 
 export interface WritableCluster extends ClusterWatch {
@@ -20,10 +20,10 @@ export interface WritableCluster extends ClusterWatch {
   restorePoints?(guest: GuestPlace, signal?: AbortSignal): WritableRestorePoints
 }
 
-/** No call that may have arrived is repeated. */
+/** Changes VMs. A request that may have arrived is never retried. */
 export interface WritableVms extends VmApi {
   setWatchdog(vm: Vm, device: WatchdogDevice | undefined): Promise<VmOutcome>
-  /** Succeeds once its task has. */
+  /** Resets the VM, and succeeds once the Proxmox task has succeeded. */
   reset(vm: Vm): Promise<VmOutcome>
   setUpFeeding(vm: Vm): Promise<VmOutcome>
   hang(vm: Vm, fallbackS: number): Promise<VmOutcome>
@@ -41,11 +41,11 @@ export interface WritableShell extends NodeShell {
 }
 
 export interface WritableUpdater extends HostUpdater {
-  /** Ends within three minutes. */
+  /** Runs an action on a node. The call ends within three minutes. */
   act(node: string, action: HostAction, signal?: AbortSignal): Promise<Result<unknown, ShellFailure>>
 }
 
-/** Takes the place of SSH for every cluster that has `ssh` configured. Only the lab provides one. */
+/** Replaces SSH for every cluster that has `ssh` configured. Only the lab provides an implementation. */
 export interface NodeAccess {
   updater(cluster: string): WritableUpdater
   shell(cluster: string): WritableShell

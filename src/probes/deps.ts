@@ -1,12 +1,15 @@
 import type { Resolve } from './resolve.ts'
 import type { OpenCanary } from './socket/canary.ts'
 
-/** What probes take from outside. Each has a default, so that the registry can create them with nothing. */
+/** The dependencies of the probes. Each has a default, so the registry can create a probe without arguments. */
 export type ProbeDeps = {
-  /** Shared by all kinds, so that a name asked by several of them is looked up once. */
+  /** The name resolver. All probe kinds share it, so that each name is looked up only once. */
   readonly resolve?: Resolve
-  /** The loopback listener that tells local trouble from a dead host (tcp, http, https). */
+  /**
+   * Opens the loopback listener that the tcp, http and https probes use to distinguish a local problem from a dead
+   * host.
+   */
   readonly openCanary?: OpenCanary
-  /** Variables for the programs that a probe runs; PATH decides which `fping` that is. */
+  /** Environment variables for the programs that a probe runs. PATH selects the `fping` binary. */
   readonly env?: Readonly<Record<string, string>>
 }

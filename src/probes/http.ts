@@ -16,7 +16,7 @@ const schema = z.strictObject({
 
 export type HttpSettings = z.output<typeof schema>
 
-/** Plain HTTP: an answer with any status is life of the userland. */
+/** The plain HTTP probe. A response with any status proves that userland is alive. */
 export const http: ProbeDriver<HttpSettings, ProbeDeps> = {
   kind: 'http',
   schema,

@@ -20,9 +20,9 @@ const schema = z.strictObject({
 export type HttpsSettings = z.output<typeof schema>
 
 /**
- * HTTPS by a bare TLS connection, without an agent: an answer with any status is life of the userland. A certificate
- * other than the pinned one is life of the kernel only (see `exchange`). A CA file is read once and again only where
- * that failed; a changed file takes effect with a reload.
+ * The HTTPS probe, which uses a raw TLS connection without an HTTP agent. A response with any status proves that
+ * userland is alive. A certificate that does not match the pin only proves the kernel (see `exchange`). A CA file is
+ * cached once it has been read successfully, so changing it requires a reload.
  */
 export const https: ProbeDriver<HttpsSettings, ProbeDeps> = {
   kind: 'https',

@@ -18,8 +18,9 @@ const schema = z.strictObject({
 export type IcmpSettings = z.output<typeof schema>
 
 /**
- * ICMP echoes to all targets by one fping a round (and a second look at those without a reply), or by a few `ping` where that
- * is missing. An answer proves the kernel. The loopback addresses are asked in every round: see `judgeEcho`.
+ * The ICMP probe. It runs one fping per round, plus a second for targets that did not reply, and falls back to `ping`
+ * if fping is missing. A reply proves that the kernel is alive. Every round also pings the loopback addresses as a
+ * self-test (see `judgeEcho`).
  */
 export const icmp: ProbeDriver<IcmpSettings, ProbeDeps> = {
   kind: 'icmp',

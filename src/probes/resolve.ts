@@ -2,19 +2,19 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import type { Failure, Result } from '../core/result.ts'
 
-/** `noSuchName`: the name service answered that there is none, as for one that was mistyped. */
+/** `noSuchName` is true if the resolver reported that the name does not exist, for example because of a typo. */
 export type Resolved = Result<{ address: string }, Failure<{ noSuchName?: boolean }>>
 
-/** The address of a name, or a sentence why there is none. Ends within `timeoutMs`; never rejects. */
+/** Returns the address of a name, or the reason why the lookup failed. It ends within `timeoutMs` and never rejects. */
 export type Resolve = (name: string, timeoutMs: number) => Promise<Resolved>
 
 /**
- * Looks names up as the system does (so that /etc/hosts counts), the first address of each. At most two at a time:
- * each occupies one of Node's four threads for as long as a dead name server lets it, and files need threads too.
- * A name that is still being looked up is not asked for again.
+ * Creates a resolver that returns the first address of a name from the system resolver, so /etc/hosts applies. At most
+ * two lookups run at a time, because a dead name server blocks one of Node's four worker threads per lookup, and file
+ * I/O needs them too. Concurrent lookups of the same name are shared.
  *
- * There is no memory of earlier answers. An address that the name had an hour ago may be another machine's by now,
- * and its silence must not count against this one.
+ * Results are not cached. An old address may belong to another machine by now, and that machine's failure must not
+ * count against this host.
  */
 export function createResolver(look = (name: string) => lookup(name).then(({ address }) => address)): Resolve {
   const underWay = new Map<string, Promise<Resolved>>()

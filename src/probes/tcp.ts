@@ -32,8 +32,8 @@ const schema = z
 export type TcpSettings = z.output<typeof schema>
 
 /**
- * A TCP connection. Accepted, it proves the kernel; with a banner that is the expected one, the userland: the kernel
- * of a host whose userland hangs still accepts.
+ * The TCP probe. An accepted connection proves that the kernel is alive. Only the expected banner proves userland,
+ * because the kernel still accepts connections when userland hangs.
  */
 export const tcp: ProbeDriver<TcpSettings, ProbeDeps> = {
   kind: 'tcp',
@@ -66,7 +66,7 @@ function readPrefix(banner: Buffer): Read {
   }
 }
 
-/** Bytes that do not match may be the first lines of a longer greeting: the rest is waited for. */
+/** Waits for more data if the pattern does not match yet, because the bytes may be the start of a longer greeting. */
 function readPattern(pattern: RegExp): Read {
   return (bytes) =>
     pattern.test(bytes.toString('latin1')) ? { ok: true, detail: `banner ${quote(firstLine(bytes))}` } : undefined

@@ -8,7 +8,7 @@ import { ensureDirectory } from './state-directory.ts'
 
 export const MAX_SESSIONS_PER_USER = 20
 
-// `if not exists`: two commands may both find the file empty.
+// The tables are created with `if not exists`, because two commands may both find the file empty.
 const MIGRATIONS: readonly Migration[] = [
   {
     version: 1,
@@ -34,16 +34,17 @@ const MIGRATIONS: readonly Migration[] = [
 ]
 
 /**
- * A file stays at schema 1 until a token with an expiry is added. Logins therefore need no write after an upgrade, which
- * a full disk would refuse, and an older version refuses only a file whose expiry it would ignore.
+ * A file stays at schema 1 until a token with an expiry is added. Logins therefore need no write after an upgrade,
+ * which would fail on a full disk. An older version only refuses a file whose expiry it would ignore.
  */
 const ON_OPENING = MIGRATIONS.slice(0, 1)
 
 type AccountRow = Omit<Account, 'createdMs' | 'expiresMs'> & { created_ms: number; expires_ms?: number | null }
 
 /**
- * `accounts.sqlite` in the state directory. It is apart from the state, which one process locks for itself: accounts can
- * be changed whether or not the watchdog runs, and people can still log in when the state is damaged.
+ * Stores accounts in `accounts.sqlite` in the state directory. The file is separate from the state, which one process
+ * locks exclusively. Accounts can therefore be changed while the watchdog runs, and users can still log in if the state
+ * is damaged.
  */
 export class AccountFile implements AccountStore {
   readonly #directory: string
@@ -51,7 +52,7 @@ export class AccountFile implements AccountStore {
   readonly #waitMs: number
   #open: { readonly database: DatabaseSync; readonly inode: number } | undefined
 
-  /** `waitMs`: how long the thread may block while another process writes. */
+  /** `waitMs` is how long the thread may block while another process writes. */
   constructor(directory: string, waitMs: number) {
     this.#directory = directory
     this.#file = join(directory, 'accounts.sqlite')
@@ -133,7 +134,7 @@ export class AccountFile implements AccountStore {
   #write(sql: string, values: SQLInputValue[], needs: readonly Migration[] = []): StoreResult<{ value: boolean }> {
     try {
       ensureDirectory(this.#directory)
-      // SQLite would create it readable by others.
+      // The file is created here, because SQLite would make it world-readable.
       closeSync(openSync(this.#file, 'a', 0o600))
       const opened = this.#connect()
       if (!opened.ok) return opened
@@ -144,12 +145,12 @@ export class AccountFile implements AccountStore {
     }
   }
 
-  /** A file that was replaced, such as by a restore, is opened again. */
+  /** Returns the connection, and reopens the file if it was replaced, for example by a restore. */
   #connect(): StoreResult<{ database: DatabaseSync }> {
     const inode = statSync(this.#file).ino
     if (this.#open?.inode === inode) return { ok: true, database: this.#open.database }
     this.close()
-    // The system says why a file cannot be opened; SQLite does not.
+    // The file is opened directly first, because the system error explains a failure and SQLite's does not.
     closeSync(openSync(this.#file, 'r'))
     const database = new DatabaseSync(this.#file, { timeout: this.#waitMs })
     this.#open = { database, inode }

@@ -12,9 +12,9 @@ const MAX_TRIES = 100
 export type BackupOutcome = StoreResult<{ file: string }>
 
 /**
- * Copies the state to the new file `file` (0640) by SQLite's backup API, as it is at one moment, while commits go on.
- * Written under another name, checked and synced, then put in its place: what bears the name is a whole backup.
- * An existing file is never overwritten (`exists`). Never rejects.
+ * Writes a consistent copy of the state to the new file `file` (mode 0640) with SQLite's backup API, while commits
+ * continue. The copy is written under a temporary name, checked, synced and then moved into place, so the target is
+ * always a complete backup. An existing file is never overwritten (`exists`). Never rejects.
  */
 export async function backupTo(database: DatabaseSync, file: string): Promise<BackupOutcome> {
   const target = resolve(file)
@@ -38,8 +38,9 @@ export async function backupTo(database: DatabaseSync, file: string): Promise<Ba
 }
 
 /**
- * Node copies on another thread. It waits out a commit that it meets, except at its first step: with no pages counted yet
- * it takes the copy for ended, and rejects with SQLite's "not an error" (`BackupJob` in its node_sqlite.cc).
+ * Copies the database, with retries. Node copies on another thread and waits for concurrent commits, except on its
+ * first step. There it mistakes the page count of zero for completion and rejects with SQLite's "not an error"
+ * (`BackupJob` in node_sqlite.cc).
  */
 async function copyTo(database: DatabaseSync, draft: string): Promise<void> {
   for (let tries = 1; ; tries += 1) {
@@ -56,7 +57,7 @@ function removeDraft(draft: string): void {
   try {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true })
   } catch {
-    // Its name says that it is no backup.
+    // A leftover file is harmless, because its name marks it as partial.
   }
 }
 
@@ -67,7 +68,7 @@ function inTheWay(target: string): StoreFailure {
 function troubleIn(draft: string): string | undefined {
   const copy = new DatabaseSync(draft)
   try {
-    // No shared-memory file, and none of the journal's files left beside the copy.
+    // Exclusive mode avoids leaving a shared-memory file or journal files next to the copy.
     copy.exec('pragma locking_mode = exclusive')
     const found = copy.prepare('pragma quick_check(1)').get()?.quick_check
     return found === 'ok' ? undefined : String(found)
@@ -84,12 +85,12 @@ function place(draft: string, target: string): BackupOutcome {
     closeSync(fd)
   }
   try {
-    // Unlike a rename, a link never replaces what came into being meanwhile.
+    // Unlike a rename, a link never replaces a file that was created in the meantime.
     linkSync(draft, target)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'EEXIST') return inTheWay(target)
-    // A file system without hard links, such as that of a memory stick.
+    // These errors mean that the file system has no hard links, as on a USB stick.
     if (code !== 'EPERM' && code !== 'ENOTSUP' && code !== 'ENOSYS' && code !== 'EMLINK') throw error
     if (existsSync(target)) return inTheWay(target)
     renameSync(draft, target)

@@ -32,32 +32,32 @@ const breadcrumbSchema = z.looseObject({
   holdMs: z.number(),
 })
 
-/** More than any breadcrumb takes. */
+/** This is larger than any valid breadcrumb. */
 const MAX_BREADCRUMB_BYTES = 64 * 1024
-/** In a folder of more, a breadcrumb that is paid is looked for by its name only, and not in each file. */
+/** In a directory with more files than this, breadcrumbs are removed by file name only, without reading each file. */
 const MAX_SEARCHED = 1_000
 
-/** The folder itself, for whoever finds more in it than can be read in one go. */
+/** Gives access to individual breadcrumb files, for callers that find too many to read at once. */
 export interface BreadcrumbFolder extends Breadcrumbs {
   readonly folder: string
-  /** Of all that should be a breadcrumb. */
+  /** Returns the names of all files that should contain a breadcrumb. */
   names(): readonly string[]
-  /** Undefined where it is gone or cannot be read. */
+  /** Reads one breadcrumb. Returns undefined if the file is missing or unreadable. */
   read(name: string): Breadcrumb | undefined
-  /** The highest number in the ids of the power operations of these names. */
+  /** Returns the highest power operation number in these file names. */
   lastId(names: readonly string[]): number
-  /** Whether something is owed; where there are very many files, that is taken for granted. */
+  /** Reports whether any outlet still has to be switched on. If there are very many files, it assumes so. */
   owes(): boolean
 }
 
 /**
- * The breadcrumbs in `breadcrumbs/` of the state directory: one JSON file for each operation and outlet, independent of the
- * database. A breadcrumb is complete under its name or not there at all; what a power cut left of one that was being written
- * bears a temporary name and means nothing, because no OFF was sent.
+ * Opens the `breadcrumbs/` directory, which holds one JSON file per operation and outlet, independent of the database.
+ * Files are written atomically. A temporary file that a power cut left behind is ignored, because its OFF was never
+ * sent.
  */
 export function breadcrumbsIn(stateDirectory: string): BreadcrumbFolder {
   const folder = join(stateDirectory, 'breadcrumbs')
-  /** Where those lie that were read one by one. */
+  /** The file names of the breadcrumbs that were read individually, keyed by operation. */
   const places = new Map<string, Set<string>>()
   return {
     folder,
@@ -85,8 +85,8 @@ export function breadcrumbsIn(stateDirectory: string): BreadcrumbFolder {
 }
 
 /**
- * Names made of letters and digits only, whatever the configuration calls its devices; `.` ends the operation's part, so
- * that no operation's name begins with another's.
+ * Returns the operation's part of a file name, which only uses safe characters whatever the configuration contains. It
+ * ends with `.`, so that one operation's prefix never matches another's.
  */
 function operationPart(operation: string): string {
   return /^[A-Za-z0-9_-]{1,80}$/.test(operation) ? `i-${operation}.` : `h-${digest(operation)}.`
@@ -100,7 +100,7 @@ function digest(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32)
 }
 
-/** A breadcrumb that was there stays whole if the new one cannot be written: it may stand for an OFF that was sent. */
+/** Writes a breadcrumb. If that fails, an existing one stays intact, because it may record an OFF that was sent. */
 function put(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): CommitOutcome {
   const what = `The breadcrumb of ${breadcrumb.device} outlet ${breadcrumb.outlet} cannot be written`
   if (!breadcrumbSchema.safeParse(breadcrumb).success) return failure('invalid', `${what}: it could not be read back.`)
@@ -108,7 +108,8 @@ function put(stateDirectory: string, folder: string, breadcrumb: Breadcrumb): Co
   const draft = join(folder, `.${name}.draft`)
   try {
     ensureDirectory(folder)
-    // Each time: we may have been killed between creating the folder and syncing its name.
+    // The parent is synced every time, because an earlier process may have been killed between creating the directory
+    // and syncing it.
     syncDirectory(stateDirectory)
     const fd = openSync(draft, 'w', 0o640)
     try {
@@ -130,11 +131,11 @@ function tryRemove(file: string): void {
   try {
     rmSync(file, { force: true })
   } catch {
-    // Drafts mean nothing; the next breadcrumb of this name replaces it.
+    // A leftover draft is ignored, and the next breadcrumb with this name replaces it.
   }
 }
 
-/** By name, and by content where somebody renamed the file. */
+/** Removes an operation's breadcrumbs. They are matched by name, and by content in case a file was renamed. */
 function remove(folder: string, operation: string): CommitOutcome {
   const part = operationPart(operation)
   try {
@@ -176,7 +177,7 @@ function list(folder: string): ReturnType<Breadcrumbs['list']> {
   return { marks, unreadable }
 }
 
-/** Undefined where the folder cannot be read. */
+/** Returns the file names, or undefined if the directory cannot be read. */
 function namesIn(folder: string): string[] | undefined {
   try {
     const names = entries(folder).map(({ name }) => name)
@@ -195,7 +196,10 @@ function entries(folder: string): Dirent[] {
   }
 }
 
-/** The former id in a breadcrumb is not to stay there; what it means does not depend on that. */
+/**
+ * Rewrites a breadcrumb to remove a legacy device ID. A failure is ignored, because the breadcrumb stays valid either
+ * way.
+ */
 function tryToReplace(file: string, draft: string, text: string): void {
   try {
     writeFileSync(draft, text, { mode: 0o640, flush: true })
@@ -205,7 +209,10 @@ function tryToReplace(file: string, draft: string, text: string): void {
   }
 }
 
-/** Undefined where it is not a breadcrumb: damaged, too long, or (a pipe would wait for ever) not a plain file. */
+/**
+ * Reads a breadcrumb. Returns undefined if the file is corrupt, too large, or not a regular file (a pipe would block
+ * forever).
+ */
 function read(folder: string, name: string): Breadcrumb | undefined {
   const file = join(folder, name)
   try {

@@ -3,18 +3,18 @@ import { type Change, DURABLE, type DurableName, mapDurable, type Snapshot } fro
 import { renewIds } from './former-ids.ts'
 import { troubleWith } from './rows.ts'
 
-/** A row that cannot be used. It is left out of the snapshot and moved to the table `quarantine`, never deleted. */
+/** An unreadable row. It is omitted from the snapshot and moved to the `quarantine` table, never deleted. */
 export type UnreadableRow = { readonly collection: DurableName; readonly key: string; readonly reason: string }
 
 export type SnapshotRead = { readonly snapshot: Snapshot; readonly unreadable: readonly UnreadableRow[] }
 
-/** Every durable row that can be used, and word of those that cannot. Throws SQLite's error. */
+/** Reads all valid persistent rows and lists the unreadable ones. Throws SQLite errors. */
 export function readSnapshot(database: DatabaseSync): SnapshotRead {
   const unreadable: UnreadableRow[] = []
   const rows = mapDurable((): [string, unknown][] => [])
   for (const row of database.prepare('select collection, key, value from entity order by collection, key').iterate()) {
     const collection = String(row.collection)
-    // A collection of a later version: not ours to judge.
+    // A collection from a later version is left alone.
     if (!isDurable(collection)) continue
     const key = String(row.key)
     const read = readRow(collection, row.value)
@@ -42,7 +42,10 @@ function isDurable(collection: string): collection is DurableName {
 
 export type RowWrite = { readonly collection: DurableName; readonly key: string; readonly json: string | undefined }
 
-/** The durable part of `changes` as rows. A value that could not be read back is refused before it is written. */
+/**
+ * Encodes the persistent part of `changes` as rows. A value that could not be read back is rejected before it is
+ * written.
+ */
 export function rowsOf(changes: readonly Change[]): { readonly rows: RowWrite[] } | { readonly invalid: string } {
   const rows: RowWrite[] = []
   for (const { collection, key, value } of changes) {
@@ -56,7 +59,7 @@ export function rowsOf(changes: readonly Change[]): { readonly rows: RowWrite[] 
   return { rows }
 }
 
-/** Writes rows and moves unreadable ones aside, inside the caller's transaction. Throws SQLite's error. */
+/** Writes rows and quarantines unreadable ones inside the caller's transaction. Throws SQLite errors. */
 export class EntityWriter {
   readonly #put: StatementSync
   readonly #remove: StatementSync

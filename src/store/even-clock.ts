@@ -1,15 +1,18 @@
 import type { At } from '../core/time.ts'
 
-/** How long the wall clock must have run evenly before anything is removed for its age. */
+/** The wall clock must have been stable for this long before any row is removed because of its age. */
 const CLOCK_SETTLED_MS = 600_000
-/** NTP slews; anything above this is a jump. */
+/** NTP adjusts the clock gradually, so a larger difference counts as a jump. */
 const CLOCK_TOLERANCE_MS = 60_000
 
-/** Whether the wall clock can be trusted with ages: it has agreed with the monotonic one for ten minutes. */
+/**
+ * Decides whether the wall clock can be trusted for computing ages. It must have agreed with the monotonic clock for
+ * ten minutes.
+ */
 export class EvenClock {
   #evenSince: At | undefined
 
-  /** To be asked regularly: it knows only the times that it was given. */
+  /** Reports whether the clock is stable. Call it regularly, because it only sees the times that are passed to it. */
   isEven(now: At): boolean {
     const since = this.#evenSince
     const jumped =

@@ -3,10 +3,13 @@ import type { EventCode, Severity } from '../core/codes.ts'
 import { parseJson } from '../core/json.ts'
 import type { Event } from '../core/state/types.ts'
 
-/** An event with its place in the history: a higher id came later, whatever the clocks said. */
+/** An event with its position in the history. A higher ID means a later event, even if the clock was wrong. */
 export type StoredEvent = Event & { readonly id: number }
 
-/** Every field narrows the answer. Times compare with the wall clock as it was: from `since`, up to before `until`. */
+/**
+ * A filter for events, in which all given fields must match. Times refer to the recorded wall clock, with `since`
+ * inclusive and `until` exclusive.
+ */
 export type EventQuery = {
   readonly host?: string
   readonly code?: string
@@ -14,11 +17,11 @@ export type EventQuery = {
   readonly intent?: string
   readonly sinceWallMs?: number
   readonly untilWallMs?: number
-  /** Only events older than this id: how to ask for the next page. */
+  /** Selects events older than this ID, for paging backwards. */
   readonly beforeId?: number
-  /** Only events newer than this id, and of those the first ones: how to follow the history. */
+  /** Selects the first events after this ID, for following the history. */
   readonly afterId?: number
-  /** At most this many, and never more than `MAX_PAGE`. */
+  /** The maximum number of events, which is capped at `MAX_PAGE`. */
   readonly limit: number
 }
 
@@ -35,7 +38,7 @@ const CONDITIONS = {
   afterId: 'id > ?',
 } as const
 
-/** Newest first, also where `afterId` picked them from the other end. Throws SQLite's error. */
+/** Returns the matching events, newest first, even with `afterId`. Throws SQLite errors. */
 export function readEvents(database: DatabaseSync, query: EventQuery): StoredEvent[] {
   const conditions: string[] = []
   const values: SQLInputValue[] = []
@@ -70,11 +73,11 @@ function eventOf(row: Record<string, SQLOutputValue>): StoredEvent {
 
 function guardsOf(json: string): string[] {
   const guards = parseJson(json)
-  // One damaged list must not hide the rest of the history.
+  // One corrupt list must not hide the rest of the history.
   return Array.isArray(guards) ? guards.map(String) : [json]
 }
 
-/** Appends events inside the caller's transaction. Throws SQLite's error. */
+/** Appends events inside the caller's transaction. Throws SQLite errors. */
 export class EventWriter {
   readonly #insert: StatementSync
 

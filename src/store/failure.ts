@@ -2,13 +2,21 @@ import type { CodedFailure } from '../core/result.ts'
 import { failure, type Result } from '../core/result.ts'
 
 /**
- * Why the state could not be opened, read or written.
- * `full`: no room. `io`: the disk or the file system failed. `corrupt`: the file holds nonsense. `closed`: after `close`.
- * `permission`, `read-only`: not ours to write. `not-a-directory`, `not-a-file`: the path is something else.
- * `in-use`: another process has it. `newer-schema`, `older-schema`: written by another version. `foreign`: a database of
- * another program. `migration`: the schema could not be brought up to date. `invalid`: what was to be written or read
- * has not the shape it must have. `exists`: a file is in the way that is not overwritten. `missing`: nothing is there.
- * `busy`: too much waits to be written already.
+ * The reasons why the state could not be opened, read or written:
+ * - `full`: the disk has no space left.
+ * - `io`: the disk or file system failed.
+ * - `corrupt`: the file is damaged.
+ * - `closed`: the store was used after `close`.
+ * - `permission`, `read-only`: the process may not write the file.
+ * - `not-a-directory`, `not-a-file`: the path has the wrong type.
+ * - `in-use`: another process holds the lock.
+ * - `newer-schema`, `older-schema`: another version wrote the file.
+ * - `foreign`: the database belongs to another program.
+ * - `migration`: the schema could not be updated.
+ * - `invalid`: the data has the wrong shape.
+ * - `exists`: an existing file would be overwritten.
+ * - `missing`: the file does not exist.
+ * - `busy`: too many writes are already pending.
  */
 export type StoreFailureCode =
   | 'full'
@@ -34,7 +42,7 @@ export type StoreFailure = CodedFailure<StoreFailureCode>
 export type StoreResult<Value = unknown> = Result<Value, StoreFailure>
 
 /**
- * An error of SQLite or of the file system as a value. `what` begins the sentence: `The state cannot be written`.
+ * Converts an SQLite or file system error to a failure. `what` starts the message, as in `The state cannot be written`.
  * The numbers are SQLite's result codes (https://www.sqlite.org/rescode.html).
  */
 export function failureOf(error: unknown, what: string): StoreFailure {
@@ -46,9 +54,9 @@ export function failureOf(error: unknown, what: string): StoreFailure {
   return failure(kind, `${what}: ${why}.`)
 }
 
-/** Read past the end, a checksum that does not match, or the file system's own word for corruption. */
+/** The result codes for a short read, a checksum mismatch, and corruption reported by the file system. */
 const CORRUPT_READS = [522, 8202, 8458]
-/** The shared-memory file could not be grown. */
+/** The result code for a shared-memory file that could not be enlarged. */
 const NO_ROOM_FOR_SHARED_MEMORY = 4874
 
 function sqliteReason(errcode: number, message: string): [StoreFailureCode, string] {

@@ -1,10 +1,10 @@
 import type { DatabaseSync } from 'node:sqlite'
 import { withoutConfiguredWords } from '../process/configured-words.ts'
 
-/** What a text holds that may hold a former id. */
+/** Any text that contains a legacy device ID contains one of these strings. */
 const FORMER_ID_SIGNS = ['command [', 'fence_'] as const
 
-/** Replaces the former ids in a value of a column, also inside the JSON that it may be. */
+/** Replaces the legacy device IDs in a column value, including inside JSON. */
 export function renewIds(text: string): string {
   if (!FORMER_ID_SIGNS.some((word) => text.includes(word))) return text
   if (!/^\s*[[{"]/.test(text)) return withoutConfiguredWords(text)
@@ -23,9 +23,9 @@ function renewIn(value: unknown): unknown {
 }
 
 /**
- * Earlier versions gave a command as a power device an id of all its words, a password among them, and showed it in
- * events and alerts. They are replaced in every text of `tables`, and the file is written again, since SQLite leaves what
- * was replaced in its free pages. Throws SQLite's error.
+ * Scrubs legacy device IDs from every text column of `tables`. Earlier versions built the ID of a command device from
+ * its whole command line, which could include a password, and showed it in events and alerts. The file is then
+ * vacuumed, because SQLite leaves old content in its free pages. Throws SQLite errors.
  */
 export function forgetFormerIds(database: DatabaseSync, tables: readonly string[]): void {
   let renewed = 0
@@ -52,7 +52,7 @@ function renewColumn(database: DatabaseSync, table: string, column: string): num
   let renewed = 0
   for (const { text } of texts as { text: string }[]) {
     const now = renewIds(text)
-    // A row that only looks like one may be written differently and mean the same.
+    // Skip false matches, for which re-encoding the JSON only changes the formatting.
     if (now === text || !mayHoldWords(text)) continue
     update.run(now, text)
     renewed += 1

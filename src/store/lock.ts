@@ -6,28 +6,30 @@ import { failureOf, type StoreFailure } from './failure.ts'
 import { prepareDirectory } from './state-directory.ts'
 
 export type StateLock = {
-  /** Lets another instance in. The end of the process does the same, however it ends. */
+  /** Releases the lock. It is also released when the process ends for any reason. */
   release(): void
 }
 
-/** `pid`: of the instance that has the lock, where known. */
+/** `pid` identifies the process that holds the lock, if that is known. */
 export type LockOutcome = Result<{ lock: StateLock }, StoreFailure & { readonly pid?: number }>
 
-/** Two instances that start in the same moment each step back once; then one of them gets through. */
+/** The wait for the lock. If two instances start at the same moment, both back off once and then one succeeds. */
 const CONTENTION_MS = 500
 
-/** Locks of this process. A handle that nobody refers to would be collected and closed, and its lock with it. */
+/**
+ * The locks that this process holds. Without this reference, the handle would be garbage collected and its lock
+ * released.
+ */
 const held = new Set<DatabaseSync>()
 
 /**
- * Makes this process the only one on the state in `directory`, or names the one that is (`in-use`).
+ * Locks the state in `directory` for this process, or fails with `in-use` and names the owner.
  *
- * Node has no flock(2), so SQLite holds the lock: an exclusive transaction on an empty database file is a lock of the
- * kernel on that file, which is gone in the moment the process is, even by SIGKILL, and cannot be mistaken for that of
- * another process that got the same pid. Nothing is ever written to the file, so a full disk does not matter.
- * The pid in `lock.pid` serves the sentence only.
+ * Node has no flock(2), so the lock is an exclusive SQLite transaction on an empty database. That is a kernel file
+ * lock, so it is released when the process ends, even by SIGKILL, and is not confused by a reused pid. Nothing is
+ * written to the file, so it works on a full disk. `lock.pid` is only used for the error message.
  *
- * Never open `lock.sqlite` in any other way: closing a second descriptor of it would drop the lock (POSIX).
+ * Never open `lock.sqlite` in any other way, because closing a second descriptor would drop the POSIX lock.
  */
 export function acquireLock(directory: string): LockOutcome {
   const prepared = prepareDirectory(directory)
@@ -37,7 +39,7 @@ export function acquireLock(directory: string): LockOutcome {
   let database: DatabaseSync | undefined
   try {
     database = new DatabaseSync(lockFile, { timeout: CONTENTION_MS })
-    // The transaction would open a journal on the disk otherwise.
+    // Otherwise the transaction would create a journal file on disk.
     database.exec('pragma journal_mode = memory; begin exclusive')
   } catch (error) {
     if (database?.isOpen) database.close()
@@ -76,17 +78,20 @@ function forgetPid(pidFile: string): void {
   try {
     rmSync(pidFile, { force: true })
   } catch {
-    // The lock does not depend on it.
+    // The lock does not depend on the pid file.
   }
 }
 
-/** Removed first: on a full disk nothing can be written, and no pid is better than that of somebody else. */
+/**
+ * Writes the pid file. The old one is removed first, because the write can fail on a full disk, and no pid is better
+ * than a wrong one.
+ */
 function notePid(pidFile: string): void {
   forgetPid(pidFile)
   try {
     writeFileSync(pidFile, `${process.pid}\n`, { mode: 0o640 })
   } catch {
-    // The lock does not depend on it.
+    // The lock does not depend on the pid file.
   }
 }
 

@@ -4,13 +4,13 @@ import type { DatabaseSync } from 'node:sqlite'
 import { failure } from '../core/result.ts'
 import { failureOf, type StoreResult } from './failure.ts'
 
-/** One numbered file of SQL: `0001-state.sql` brings the schema to version 1. */
+/** One numbered SQL file. For example, `0001-state.sql` brings the schema to version 1. */
 export type Migration = { readonly version: number; readonly name: string; readonly sql: string }
 
-/** `pmwd`: tells our file from a database of another program. */
+/** The ASCII bytes of `pmwd`, which distinguish the state file from other programs' databases. */
 export const APPLICATION_ID = 0x70_6d_77_64
 
-/** The migrations that ship with the program, in order and without a gap. */
+/** Returns the migrations that ship with the program, in version order. */
 export function shippedMigrations(): Migration[] {
   const folder = join(import.meta.dirname, 'migrations')
   const names = readdirSync(folder).filter((name) => /^\d{4}-.+\.sql$/.test(name))
@@ -23,7 +23,7 @@ export function shippedMigrations(): Migration[] {
 
 export type SchemaVersion = { readonly applicationId: number; readonly version: number }
 
-/** What the file says it is. Throws SQLite's error. */
+/** Reads the application ID and schema version of a database. Throws SQLite errors. */
 export function schemaVersion(database: DatabaseSync): SchemaVersion {
   const { application_id: applicationId } = database.prepare('pragma application_id').get() as {
     application_id: number
@@ -32,7 +32,7 @@ export function schemaVersion(database: DatabaseSync): SchemaVersion {
   return { applicationId, version }
 }
 
-/** Whether this program may use the file: ours, and no newer than what we know. */
+/** Checks that the file belongs to this program and that its schema is not newer than the supported one. */
 export function acceptSchema(file: string, found: SchemaVersion, newest: number): StoreResult {
   if (found.applicationId !== APPLICATION_ID) {
     return failure('foreign', `${file} is a database of another program: it is left as it is.`)
@@ -44,7 +44,7 @@ export function acceptSchema(file: string, found: SchemaVersion, newest: number)
   return { ok: true }
 }
 
-/** Brings the schema up to date, each migration in a transaction of its own: an interrupted one leaves no trace. */
+/** Brings the schema up to date. Each migration has its own transaction, so an interrupted one leaves no trace. */
 export function migrate(database: DatabaseSync, migrations: readonly Migration[]): StoreResult {
   for (const { version, name, sql } of migrations) {
     try {

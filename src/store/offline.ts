@@ -11,7 +11,7 @@ import { acceptSchema, type Migration, schemaVersion, shippedMigrations } from '
 import { stateFile } from './state-directory.ts'
 import type { EventsOutcome } from './store.ts'
 
-/** A state that no daemon has, for looking at and copying. Nothing in it is changed. */
+/** Read-only access to a state that no daemon is using, for inspection and backups. */
 export type OfflineState = {
   load(): StoreResult<{ snapshot: Snapshot }>
   events(query: EventQuery): EventsOutcome
@@ -28,8 +28,8 @@ const OLDEST_READABLE_SCHEMA = 3
 export type OfflineOpening = StoreResult<{ state: OfflineState }>
 
 /**
- * Opens the state in `directory` for reading only. Refused while a daemon has it (`in-use`): that one answers over its
- * socket. A damaged file is refused and left where it is.
+ * Opens the state in `directory` read-only. It fails with `in-use` while a daemon is running, which must be queried
+ * through its socket instead. A damaged file is rejected and left in place.
  */
 export function openOffline(directory: string, migrations = shippedMigrations()): OfflineOpening {
   const file = stateFile(directory)
@@ -51,8 +51,8 @@ export function openOffline(directory: string, migrations = shippedMigrations())
 }
 
 /**
- * SQLite wants to put a shared-memory file beside a journalled database. Where it cannot (a snapshot mounted read-only)
- * and no journal is left to be read, the file stands for itself.
+ * Opens the database. SQLite needs a shared-memory file next to a WAL database. If the file is not writable, as in a
+ * read-only snapshot, and the WAL is empty, it is opened as immutable instead.
  */
 function connect(file: string): DatabaseSync {
   const options = { readOnly: true, timeout: 1_000 }

@@ -6,10 +6,13 @@ import { failureOf, type StoreFailure, type StoreResult } from './failure.ts'
 import { acceptSchema, type Migration, migrate, schemaVersion } from './migrate.ts'
 import { syncDirectory } from './state-directory.ts'
 
-/** `damaged`: still open, so that SQLite does not tidy up (and alter) what is about to be moved aside. */
+/**
+ * `damaged` is a connection that is still open, because closing it would let SQLite modify the file before it is moved
+ * aside.
+ */
 export type DatabaseOpening = Result<{ database: DatabaseSync }, StoreFailure & { readonly damaged?: DatabaseSync }>
 
-/** Those of the newest schema. */
+/** The tables that must exist in the newest schema. */
 export const TABLES = [
   'entity',
   'event',
@@ -29,12 +32,12 @@ export const TABLES = [
   'kept',
 ]
 
-/** For a reader (an offline export) that is just finishing. */
+/** This gives a reader, such as an offline export, time to finish. */
 const BUSY_TIMEOUT_MS = 2_000
 
 /**
- * Exclusive: nobody else may use the file while we run, and SQLite needs no shared-memory file beside it, which could
- * not be created on a full disk. An existing state can then be opened and read without a free byte.
+ * Opens the database in exclusive mode. That keeps other processes out and avoids the shared-memory file, so an
+ * existing state can be opened and read on a completely full disk.
  */
 function connect(file: string): DatabaseSync {
   const database = new DatabaseSync(file, { timeout: BUSY_TIMEOUT_MS })
@@ -42,7 +45,7 @@ function connect(file: string): DatabaseSync {
   return database
 }
 
-/** Opens an existing state file, checks all of it, and brings its schema up to date. */
+/** Opens an existing state file, checks its integrity, and brings its schema up to date. */
 export function openDatabase(file: string, migrations: readonly Migration[]): DatabaseOpening {
   const what = `The state file ${file} cannot be opened`
   let database: DatabaseSync | undefined
@@ -90,8 +93,8 @@ function check(database: DatabaseSync, file: string, migrations: readonly Migrat
 }
 
 /**
- * Begins a new, empty state. It is built under another name and renamed when complete, so that an empty or half-built
- * file under the real name always means that something was lost.
+ * Creates an empty state. It is built under a temporary name and renamed when complete, so an empty or incomplete file
+ * under the real name always indicates data loss.
  */
 export function createDatabase(file: string, migrations: readonly Migration[]): StoreResult {
   const draft = `${file}.new`
@@ -99,7 +102,7 @@ export function createDatabase(file: string, migrations: readonly Migration[]): 
   let database: DatabaseSync | undefined
   try {
     removeDraft(draft)
-    // SQLite gives its own files the mode of the database.
+    // SQLite creates its auxiliary files with the same mode as the database.
     closeSync(openSync(draft, 'wx', 0o640))
     database = connect(draft)
     database.exec('pragma journal_mode = wal; pragma synchronous = full')
@@ -137,6 +140,6 @@ function tryRemoveDraft(draft: string): void {
   try {
     removeDraft(draft)
   } catch {
-    // The next start removes it.
+    // The next start removes the draft.
   }
 }

@@ -14,40 +14,46 @@ import { prepareDirectory, stateFile, syncDirectory } from './state-directory.ts
 import { SqliteStore, type Store } from './store.ts'
 
 export type StoreOptions = {
-  /** Where `state.sqlite` lives; created (0750) where it is missing. The caller holds its lock (`acquireLock`). */
+  /**
+   * The directory of `state.sqlite`, which is created with mode 0750 if necessary. The caller must hold its lock
+   * (`acquireLock`).
+   */
   readonly directory: string
-  /** How long events are kept; 90 days by default. */
+  /** How long events are kept. The default is 90 days. */
   readonly retentionMs?: number
-  /** How many events are kept at most; 200,000 by default. */
+  /** The maximum number of events to keep. The default is 200,000. */
   readonly maxEvents?: number
-  /** How many alerts that are over are kept at most; 200,000 by default. */
+  /** The maximum number of finished alerts to keep. The default is 200,000. */
   readonly maxAlerts?: number
-  /** Called for every row of the alert path that could not be used, once it was moved to the table `quarantine`. */
+  /** Called for every unreadable alert row after it has been moved to the `quarantine` table. */
   readonly onUnreadableAlert?: (row: UnreadableAlert) => void
   readonly now: () => At
-  /** Other than those that ship with the program: for tests of migration. */
+  /** Replaces the shipped migrations, for migration tests. */
   readonly migrations?: readonly Migration[]
 }
 
-/** What opening found. */
+/** The condition in which the state was found when it was opened. */
 export type Found = {
-  /** There was no state: a first start, or somebody removed it. */
+  /** True if a new state was created, because this is the first start or the old one is gone. */
   readonly created: boolean
-  /** The state was lost: its file was moved to `movedAsideTo` and a new one begun. Start in dry-run and say so. */
+  /**
+   * Set if the state was lost. The old file was moved to `movedAsideTo` and a new one was created. The caller must
+   * start in dry-run and report that.
+   */
   readonly recovered?: 'corrupt'
   readonly movedAsideTo?: string
-  /** What was lost and why, for people. */
+  /** Explains to users what was lost and why. */
   readonly sentence?: string
-  /** Rows that could not be used: left out of `load()` and moved to the table `quarantine`. */
+  /** The unreadable rows, which are omitted from `load()` and moved to the `quarantine` table. */
   readonly unreadable: readonly UnreadableRow[]
 }
 
 export type StoreOpening = StoreResult<{ store: Store; found: Found }>
 
 /**
- * Opens the state, or begins one. A damaged file never prevents the start: it is moved aside, with what lies beside it,
- * and a new one begun. A path that cannot be used, a full disk where a new file is needed, or a state of a newer version
- * is refused and left as it is. Never throws.
+ * Opens the state or creates a new one. A damaged file never prevents startup: it is moved aside with its auxiliary
+ * files and replaced. The call fails, without changing anything, if the path is unusable, the disk is too full for a
+ * new file, or a newer version wrote the state. Never throws.
  */
 export function openStore(options: StoreOptions): StoreOpening {
   const prepared = prepareDirectory(options.directory)
@@ -64,13 +70,13 @@ export function openStore(options: StoreOptions): StoreOpening {
   return recover(options, file, migrations, opening.sentence, opening.damaged)
 }
 
-/** `lost`: why there is nothing to open. */
+/** `lost` is the reason why the state cannot be recovered. */
 type Standing = StoreResult<{ missing: boolean; lost?: string }>
 
-/** SQLite takes a shorter file for an empty database, and drops the journal of an empty database. */
+/** SQLite treats a shorter file as an empty database and would discard its journal. */
 const MIN_DATABASE_BYTES = 512
 
-/** What stands under the name, before SQLite sees it. */
+/** Inspects the state file before SQLite opens it. */
 function standingOf(file: string): Standing {
   const wal = `${file}-wal`
   try {
@@ -96,7 +102,8 @@ function recover(
   damaged?: DatabaseSync,
 ): StoreOpening {
   const moved = moveAside(file, options.now().wallMs)
-  // Only now: SQLite sees that the file was moved and leaves its content and its journal as they are.
+  // The connection is only closed after the move. SQLite then notices that the file has moved and leaves it and its
+  // journal unchanged.
   if (damaged?.isOpen) damaged.close()
   if (!moved.ok) return failure(moved.code, `${why} ${moved.sentence}`)
   const sentence = `${why} It was moved to ${moved.movedTo}, and a new state was created.`
@@ -122,12 +129,15 @@ function begin(
   return failure(opening.code, before + opening.sentence)
 }
 
-/** On a full disk the next start does it: what is loaded bears the new ids all the same. */
+/**
+ * Scrubs legacy device IDs if possible. On a full disk the next start retries, and loaded rows get the new IDs in any
+ * case.
+ */
 function tryToForgetFormerIds(database: DatabaseSync): void {
   try {
     forgetFormerIds(database, TABLES)
   } catch {
-    // Whatever is wrong with the file is reported by those who need it.
+    // Any problem with the file is reported by the next operation that needs it.
   }
 }
 
@@ -151,13 +161,16 @@ function finish(
   }
 }
 
-/** What SQLite keeps beside a database file. Under the same prefix, the moved file can still be opened with them. */
+/**
+ * The suffixes of SQLite's auxiliary files. They keep the database's prefix, so that the moved database can still be
+ * opened.
+ */
 const COMPANIONS = ['-wal', '-shm', '-journal']
 
 /**
- * Renames a state file that cannot be used, with everything beside it, to `FILE.corrupt-TIME`; nothing is ever deleted
- * or overwritten. The database goes first: were we killed in between, its journal without it would be found and moved
- * too, whereas a database without its journal would pass for an older state.
+ * Renames an unusable state file and its auxiliary files to `FILE.corrupt-TIME`, without deleting or overwriting
+ * anything. The database is moved first. If the process is killed halfway, an orphaned journal is detected and moved
+ * later, whereas a database without its journal would look like a valid older state.
  */
 function moveAside(file: string, wallMs: number): StoreResult<{ movedTo: string }> {
   const movedTo = freeName(file, wallMs)

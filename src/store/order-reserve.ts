@@ -25,21 +25,21 @@ const slotSchema = z.object({
 type Slot = { readonly sequence: number; readonly rows: readonly Change[] }
 
 /**
- * A journal with a reserve for operators' orders. `orders.reserve` is allocated while there is space and overwritten in
- * place, which still works on a full disk unless the file system copies on write. Its rows are part of `load`, and move
- * into the journal with the next commit that succeeds.
+ * A journal with reserved space for operator orders. `orders.reserve` is allocated in advance and overwritten in place,
+ * which still works on a full disk unless the file system is copy-on-write. Its rows are included in `load`, and move
+ * into the journal with the next successful commit.
  *
- * The file has two slots that are written in turn, so a write that is cut short leaves the previous one whole. Each holds
- * a length and gzipped JSON, whose checksum shows whether it is complete.
+ * The file has two slots that are written alternately, so an interrupted write leaves the previous one intact. Each
+ * holds a length and gzipped JSON, whose checksum shows whether it is complete.
  */
 export class JournalWithReserve implements Journal {
   readonly #journal: Journal
   readonly #directory: string
   readonly #file: string
   #sequence: number
-  /** Rows that are in the reserve and not yet in the journal. */
+  /** The rows that are in the reserve but not yet in the journal. */
   #rows: readonly Change[]
-  /** Whether the file has its full size and holds nothing that the journal has taken. */
+  /** True if the file is fully allocated and holds no rows that are already in the journal. */
   #isReady = false
 
   constructor(journal: Journal, directory: string) {
@@ -59,7 +59,7 @@ export class JournalWithReserve implements Journal {
       loaded[collection] = value === undefined ? others : { ...others, [key]: value }
     }
     const snapshot = loaded as Snapshot
-    // After a crash between a commit and the emptying of the reserve, the journal has given out more ids.
+    // After a crash between a commit and the clearing of the reserve, the journal's ID counter is the newer one.
     const [before, after] = [stored.meta.meta, snapshot.meta.meta]
     return before !== undefined && before.nextId > (after?.nextId ?? 0) ? { ...snapshot, meta: stored.meta } : snapshot
   }
@@ -102,7 +102,8 @@ export class JournalWithReserve implements Journal {
       try {
         const { size } = fstatSync(fd)
         if (size < 2 * SLOT_BYTES) {
-          // Truncating would only make a hole, which takes no blocks.
+          // The zeros are written explicitly, because extending the file by truncation would create a hole without
+          // allocating blocks.
           writeAt(fd, Buffer.alloc(2 * SLOT_BYTES - size), size)
           syncDirectory(this.#directory)
         }
@@ -123,7 +124,7 @@ function writeAt(fd: number, bytes: Buffer, position: number): void {
   for (let done = 0; done < bytes.length; ) done += writeSync(fd, bytes, done, bytes.length - done, position + done)
 }
 
-/** Returns the slots that are complete; none if the file is missing or cannot be read. */
+/** Returns the complete slots, or none if the file is missing or unreadable. */
 function readSlots(file: string): Slot[] {
   return [0, SLOT_BYTES].flatMap((position) => {
     try {

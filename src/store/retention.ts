@@ -5,22 +5,21 @@ import { EvenClock } from './even-clock.ts'
 export type RetentionLimits = {
   /** Events older than this are removed. */
   readonly retentionMs: number
-  /** Of more events than this the oldest are removed, whatever their age. */
+  /** Above this count, the oldest events are removed regardless of their age. */
   readonly maxEvents: number
 }
 
 export const DEFAULT_RETENTION: RetentionLimits = { retentionMs: 90 * 86_400_000, maxEvents: 200_000 }
 
-/** One transaction removes at most this many rows: about a millisecond. */
+/** One transaction removes at most this many rows, which takes about a millisecond. */
 const BATCH = 500
 const MAX_BATCHES = 10
 
 /**
- * Keeps the event history within its limits, a few batches a call.
- *
- * A clock that jumps must not empty the history: ages count only after the wall clock has agreed with the monotonic one
- * for ten minutes, and only the oldest rows by id are removed, up to the first whose age is within the limit, so that
- * what was written while the clock stood in 1970 is kept with its neighbours.
+ * Enforces the retention limits of the event history, a few batches per call. A clock jump must not empty the history,
+ * so age only counts after the wall clock has agreed with the monotonic clock for ten minutes. Rows are only removed in
+ * ID order, up to the first one within the age limit, so events written while the clock showed 1970 stay with their
+ * neighbors.
  */
 export class Retention {
   readonly #limits: RetentionLimits
@@ -38,7 +37,10 @@ export class Retention {
     )
   }
 
-  /** `more`: rows remain to be removed at the next call. Throws SQLite's error; whole batches stay removed. */
+  /**
+   * Removes old events. `more` is true if rows remain for the next call. Throws SQLite errors, in which case committed
+   * batches stay removed.
+   */
   prune(now: At): { readonly removed: number; readonly more: boolean } {
     const keepFrom = this.#keepFrom(now)
     let removed = 0
@@ -51,7 +53,7 @@ export class Retention {
     return { removed, more: first !== null && first < keepFrom }
   }
 
-  /** The lowest id that stays. */
+  /** Returns the lowest ID to keep. */
   #keepFrom(now: At): number {
     const { last } = this.#bounds.get() as { last: number | null }
     if (last === null) return 0

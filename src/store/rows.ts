@@ -4,8 +4,8 @@ import { HOST_STEPS } from '../core/state/features/updates.ts'
 import type { Durable, DurableName } from '../core/state/types.ts'
 
 /**
- * The shape that a durable row must have to be of use: what the core reads without asking. Loose on purpose: fields
- * that are not named here are kept as they are.
+ * These schemas check the fields of persistent rows that the core relies on. They are loose on purpose, so unknown
+ * fields are preserved.
  */
 const at = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
 const noted = z.looseObject({ at, sentence: z.string() })
@@ -339,14 +339,14 @@ export const ROWS = {
   meta,
 } as const
 
-/** The type checker's word that no record the core can make is refused here. */
+/** A compile-time check that the schemas accept every record that the core can produce. */
 type Refused = {
   [C in DurableName]: Durable[C][string] extends z.input<(typeof ROWS)[C]> ? never : C
 }[DurableName]
 const nothingRefused: [Refused] extends [never] ? true : Refused = true
 void nothingRefused
 
-/** What is wrong with a row, or undefined where it may be used. */
+/** Returns the reason why a row is invalid, or undefined if it is valid. */
 export function troubleWith(collection: DurableName, value: unknown): string | undefined {
   const parsed = ROWS[collection].safeParse(value)
   if (parsed.success) return undefined

@@ -8,7 +8,7 @@ import type { Breadcrumb } from '../ports/journal.ts'
 import { openStore, type StoreOptions } from './open.ts'
 import type { Store } from './store.ts'
 
-/** Records for the tests of the store, and an open store without ceremony. */
+/** The wall clock time from which the sample records for the store's tests are dated. */
 export const BASE_WALL_MS = Date.UTC(2026, 0, 15, 3, 0, 0)
 
 export function atOf(ms: number): At {

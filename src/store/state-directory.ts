@@ -5,7 +5,7 @@ import { failureOf, type StoreResult } from './failure.ts'
 
 export const stateFile = (directory: string): string => join(directory, 'state.sqlite')
 
-/** Makes renames, new names and removals in `directory` survive a power cut. */
+/** Syncs `directory`, so that files that were created, renamed or removed in it survive a power cut. */
 export function syncDirectory(directory: string): void {
   const fd = openSync(directory, 'r')
   try {
@@ -15,13 +15,13 @@ export function syncDirectory(directory: string): void {
   }
 }
 
-/** Creates `directory` (mode 0750) where it is missing; throws the system's error. */
+/** Creates `directory` with mode 0750 if it does not exist. Throws the system error on failure. */
 export function ensureDirectory(directory: string): void {
   try {
     const created = mkdirSync(directory, { recursive: true, mode: 0o750 })
     if (created !== undefined) syncDirectory(dirname(created))
   } catch (error) {
-    // Of a read-only file system Node says here that there is no such directory; one at a time it tells the truth.
+    // On a read-only file system, Node's recursive mkdir reports ENOENT. Creating a single level yields the real error.
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') mkdirSync(firstMissing(directory), { mode: 0o750 })
     throw error
   }
@@ -32,7 +32,7 @@ function firstMissing(directory: string): string {
   return parent === directory || existsSync(parent) ? directory : firstMissing(parent)
 }
 
-/** Creates the state directory where it is missing, and makes sure that we may write in it. */
+/** Creates the state directory if necessary, and checks that it is writable. */
 export function prepareDirectory(directory: string): StoreResult {
   const what = `The state directory ${directory} cannot be used`
   try {

@@ -23,19 +23,22 @@ export type PruneOutcome = StoreResult<{ removed: number; more: boolean }>
 
 export type Store = Journal & {
   readonly file: string
-  /** The alert path's part of the same file. */
+  /** The alert tables in the same database. */
   readonly alerts: AlertStore
-  /** The ends of the nodes' journals, in the same file. */
+  /** The tails of the nodes' journals in the same database. */
   readonly tails: JournalTails
-  /** Newest first. */
+  /** Returns the matching events, newest first. */
   events(query: EventQuery): EventsOutcome
-  /** Removes events and alerts beyond the limits, a bounded number a call: to be called once a minute or so. */
+  /** Removes a bounded number of events and alerts that exceed the retention limits. Call it about once a minute. */
   prune(): PruneOutcome
-  /** Copies the state to a new file while commits go on. */
+  /** Copies the state to a new file while commits continue. */
   backup(file: string): Promise<BackupOutcome>
 }
 
-/** `load` found the disk failing after a successful start, or the store closed. The port knows no other answer. */
+/**
+ * Thrown by `load` if the disk fails after a successful start or the store is closed, because the `Journal` interface
+ * cannot return that failure.
+ */
 export class StateUnreadable extends Error {
   override name = 'StateUnreadable'
 }
@@ -50,7 +53,7 @@ type Settings = {
   readonly onUnreadableAlert?: (row: UnreadableAlert) => void
 }
 
-/** What a commit writes. */
+/** The data of one commit. */
 type Work = { readonly rows: readonly RowWrite[]; readonly events: readonly Event[]; readonly incoming?: string }
 
 export class SqliteStore implements Store {
@@ -64,7 +67,7 @@ export class SqliteStore implements Store {
   readonly #events: EventWriter
   readonly #retention: Retention
   readonly #alertRetention: AlertRetention
-  /** Rows still to be moved to the quarantine: before anything else is written, for it might replace them. */
+  /** The rows that must still be quarantined. That happens before any other write, which could overwrite them. */
   #unreadable: readonly UnreadableRow[]
 
   constructor(database: DatabaseSync, settings: Settings) {
@@ -81,7 +84,7 @@ export class SqliteStore implements Store {
     this.tails = new SqliteJournalTails(this.#writer)
     const wallMs = () => this.#now().wallMs
     this.alerts = new SqliteAlertStore(this.#writer, { wallMs, onUnreadable: onUnreadableAlert })
-    // A full disk at the start: the next commit tries again.
+    // If this fails because the disk is full, the next commit retries it.
     if (settings.unreadable.length > 0) this.#commit({ rows: [], events: [] })
   }
 
@@ -94,8 +97,8 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * On disk before it answers, or nothing of it: but where the disk failed at the very last step, a commit that was
-   * answered as failed may be found whole after a crash, unless a later commit took its place.
+   * Commits atomically, and returns once the data is on disk. If the disk fails at the very last step, a commit that
+   * was reported as failed may still appear in full after a crash, unless a later commit has replaced it.
    */
   commit(changes: readonly Change[], events: readonly Event[], incoming: readonly Incoming[] = []): CommitOutcome {
     const encoded = rowsOf(changes)
@@ -119,7 +122,7 @@ export class SqliteStore implements Store {
       })
       if (!written.ok) return written
     } catch (error) {
-      // A value that SQLite does not take.
+      // SQLite rejected one of the values.
       return failureOf(error, what)
     }
     this.#unreadable = []

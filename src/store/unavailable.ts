@@ -5,8 +5,8 @@ import type { Store } from './store.ts'
 import { MemoryTails } from './tails/memory-tails.ts'
 
 /**
- * Stands in for a state that cannot be opened (a full or dying disk): nothing is read and no commit succeeds, so that
- * nothing is ever begun, while what is owed by the breadcrumbs can still be turned on.
+ * Replaces a state that cannot be opened, for example on a full or failing disk. It is empty and every commit fails, so
+ * no new operation starts, but outlets that have breadcrumbs can still be switched on.
  */
 export function unavailableStore(file: string, why: StoreFailure): Store {
   return {

@@ -6,13 +6,13 @@ import { failureOf, type StoreResult } from './failure.ts'
 export type Written<T> = StoreResult<{ value: T }>
 
 /**
- * The one way in which the state is written: a transaction at a time, and only where it reaches the file that the next
- * start opens. Everything is synchronous on one thread, so whoever calls goes before whatever waits for its turn.
+ * The only writer of the state. It runs one transaction at a time, and only if it would reach the file that the next
+ * start opens. All calls are synchronous on one thread, so a direct caller goes ahead of any queued work.
  */
 export class Writer {
   readonly database: DatabaseSync
   readonly #file: string
-  /** Which file is open, as `device:inode`; the journal appears with the first write. */
+  /** The identity of the open file as `device:inode`. The WAL file only exists after the first write. */
   readonly #fileId: string | undefined
   #journalId: string | undefined
   #closed = false
@@ -29,9 +29,9 @@ export class Writer {
   }
 
   /**
-   * Runs `work` in one transaction that is on disk when this answers. `what` begins the sentence of a failure: `The
-   * state cannot be written`. An error of SQLite is answered; whatever else `work` throws is thrown on, after nothing of
-   * it was written.
+   * Runs `work` in one transaction, which is on disk when the call returns. `what` starts the failure message, as in
+   * `The state cannot be written`. SQLite errors are returned as failures. Any other error is rethrown after the
+   * rollback.
    */
   write<T>(what: string, work: () => T): Written<T> {
     if (this.#writing) throw new Error('A transaction of the state was begun within another.')
@@ -54,7 +54,9 @@ export class Writer {
     }
   }
 
-  /** Whether a commit would reach the file that the next start opens: a removed one still takes writes. */
+  /**
+   * Checks that a commit would reach the file that the next start opens, because a deleted file still accepts writes.
+   */
   usable(what: string): StoreResult {
     if (this.#closed) return failure('closed', `${what}: it was closed.`)
     if (!this.#writing && this.database.isTransaction) this.#rollback()
@@ -68,23 +70,23 @@ export class Writer {
     return this.#journalId === undefined || this.#journalId === fileId(journal) ? undefined : journal
   }
 
-  /** SQLite has rolled back by itself after some errors. */
+  /** Rolls back the transaction, unless SQLite has already done so after an error. */
   #rollback(): void {
     try {
       if (this.database.isTransaction) this.database.exec('rollback')
     } catch {
-      // Tried again before the next transaction.
+      // The rollback is retried before the next transaction.
     }
   }
 
-  /** A backup that is running goes on to its end: SQLite keeps what it needs. */
+  /** Closes the database. A running backup still completes, because SQLite keeps what it needs open. */
   close(): void {
     if (this.#closed) return
     this.#closed = true
     try {
       this.database.close()
     } catch {
-      // Everything committed is on disk; the next start goes on from the journal.
+      // All commits are on disk, and the next start recovers from the WAL.
     }
   }
 }

@@ -26,7 +26,7 @@ import type {
 export type ActionRunnerParts = {
   readonly clock: Clock
   readonly state: () => State
-  /** Missing on an instance that runs alone. */
+  /** Undefined on a standalone instance. */
   readonly gate?: Gate
   /** Returns the configured name of a node. */
   readonly hostOf: (cluster: string, node: string) => string | undefined
@@ -35,7 +35,7 @@ export type ActionRunnerParts = {
   readonly updaters?: () => readonly WritableUpdater[]
   /** Sends a magic packet from this machine. */
   readonly wake?: (mac: string) => Promise<{ readonly ok: boolean; readonly sentence?: string }>
-  /** Ends all waiting for results. */
+  /** Aborts every wait for a result. */
   readonly closing?: AbortSignal
 }
 
@@ -47,8 +47,8 @@ const TIMED_OUT: ActionResult = { outcome: 'unclear', code: 'timeout', sentence:
 
 /**
  * The only code in the daemon with write access to Proxmox and SSH. Once the caller has committed an action, the runner
- * confirms the leadership, asks the table of holds, sends the action, and reads back what can be verified, since an order
- * that was accepted has not taken effect yet.
+ * confirms the leadership, checks the hold table and sends the action. It then verifies the result if possible, because
+ * an accepted request may not have taken effect yet.
  */
 export class ActionRunner implements Actions {
   readonly #parts: ActionRunnerParts
@@ -82,7 +82,10 @@ export class ActionRunner implements Actions {
     }
   }
 
-  /** The table is asked last, because the state may change while etcd confirms the leadership. */
+  /**
+   * Returns the hold that blocks an action. The hold table is checked last, because the state may change while etcd
+   * confirms the leadership.
+   */
   async #holdOf({ purpose, cluster, work, target }: Action): Promise<Hold | undefined> {
     const { gate, state, hostOf, clock } = this.#parts
     const permit = HOLDS[purpose].leadership.length > 0 ? await gate?.permit() : undefined
@@ -179,7 +182,7 @@ export class ActionRunner implements Actions {
       if (!outcome.ok) return failedBy(outcome)
       if (outcome.value?.ok !== true) return taskFailed('not-stopped', outcome.value)
       if (running === undefined) return DONE
-      // A task that only asks HA to stop it succeeds at once.
+      // For an HA guest, the task succeeds at once because it only asks HA to stop the guest.
       if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'It is still running.' }
       await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
     }
@@ -212,8 +215,9 @@ async function verifyStarted(watch: ClusterWatch, guest: string, outcome: ActOut
 }
 
 /**
- * HA is disarmed once every LRM has let go, too. What is ignored is out of its hands once the manager has dropped it, a
- * round after it was asked: until then it starts again what is stopped.
+ * Reports whether HA has applied the action. HA is only disarmed once every LRM has released its watchdog too. A
+ * service is only ignored once the manager has dropped it, one round after the request. Until then, HA restarts a
+ * stopped guest.
  */
 function hasFollowed(watch: ClusterWatch, action: ActionOf<'quiet-ha' | 'arm-ha'>, now: At): boolean {
   const views = Object.values(watch.views().views)
@@ -256,7 +260,7 @@ function noSsh(node: string): ActionResult {
   return failed('not-configured', `SSH is not configured for ${node}.`)
 }
 
-/** A call that was not answered may have arrived. */
+/** Converts a failure to an action result. A request without a response may have arrived, so its outcome is unclear. */
 function failedBy(outcome: CodedFailure): ActionResult {
   const isLost = outcome.code === 'timeout' || outcome.code === 'unreachable' || outcome.code === 'aborted'
   return { outcome: isLost ? 'unclear' : 'failed', code: outcome.code, sentence: outcome.sentence }

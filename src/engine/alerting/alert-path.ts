@@ -27,15 +27,16 @@ import { type AlertPathParts, type Reconfigured, type Setup, setupOf } from './p
 import { Observer, Uplink } from './proof/channel-health.ts'
 import { Canaries, Drills } from './proof/drills.ts'
 
-/** Alerts of one row of the inbox, which is taken in one go. */
+/** The maximum number of alerts per inbox row. A row is always processed as a whole. */
 const MAX_A_ROW = 50
 const MAX_SHOWN_LINES = 500
 const MAX_SHOWN_DELIVERIES = 200
 const MAX_RELAY_KEYS = 2_000
 
 /**
- * The alert path: what comes in is written down, becomes incidents, is routed, and goes to the channels, until a person
- * has it. `wake` is called when something of our own was put into the inbox; `notifyDirectly` when it could not be.
+ * The alert pipeline. It stores incoming alerts, turns them into incidents, routes them, and delivers them to channels
+ * until a person is reached. The engine calls `wake` after it has put its own alerts into the inbox, and
+ * `notifyDirectly` if that write failed.
  */
 export class AlertPath implements Alerting {
   #parts: AlertPathParts
@@ -125,12 +126,12 @@ export class AlertPath implements Alerting {
     })
   }
 
-  /** Takes up what an earlier process left, and begins; tries until the state can be written. */
+  /** Recovers the state of the previous process and starts the pipeline. It retries until the store is writable. */
   start(): void {
     this.#running = this.#run()
   }
 
-  /** Calls that are under way come to their end, or until `signal` aborts. What is not sent yet is on disk. */
+  /** Waits for calls in flight to finish, or until `signal` aborts. Unsent messages stay on disk. */
   async stop(signal: AbortSignal): Promise<void> {
     this.#closing.abort()
     this.#dispatcher.close()
@@ -139,14 +140,18 @@ export class AlertPath implements Alerting {
     await drills
   }
 
-  /** Nothing that is on its way is lost: what waited for a channel that is gone takes the next step. */
+  /**
+   * Applies a new configuration without losing messages. Messages queued for a removed channel move to the next
+   * escalation step.
+   */
   reconfigure(changed: Reconfigured): void {
     this.#parts = { ...this.#parts, ...changed }
     this.#setup = setupOf(this.#parts)
     this.#muting.forget()
     this.#relay.usePeer(this.#parts.peer)
     this.#uplink.forget(this.#setup.isThere)
-    // Before the begin nothing is sent: what was on its way when we ended is not known yet.
+    // Nothing is sent before startup has finished, because the deliveries of the previous process have not been
+    // recovered yet.
     if (this.#begun) this.#workers.use(this.#setup, new Map())
     this.#drills.use(this.#parts.drill)
     this.#sweep.ask('firing')
@@ -154,18 +159,18 @@ export class AlertPath implements Alerting {
     this.#dispatcher.wake()
   }
 
-  /** Something was put into the inbox. */
+  /** Wakes the dispatcher after alerts were added to the inbox. */
   wake(): void {
     this.#dispatcher.wake()
   }
 
-  /** The silences in the store were replaced by those of another instance. */
+  /** Re-evaluates muting after the silences in the store were replaced by those of another instance. */
   silencesChanged(): void {
     this.#sweep.ask('firing')
     this.#dispatcher.wake()
   }
 
-  /** Alerts of ours that could not be written down: they are sent from memory, as well as that goes. */
+  /** Sends the watchdog's own alerts from memory, on a best-effort basis, when they could not be stored. */
   notifyDirectly(incoming: readonly Incoming[]): void {
     this.#direct.report(incoming)
   }
@@ -174,7 +179,7 @@ export class AlertPath implements Alerting {
     const { store, heartbeatsIn } = this.#parts
     const nowMs = this.#ledger.nowMs()
     this.#inflow.note(this.#parts.clock.now().monoMs)
-    // A sign of life is taken at once; only what is to be sent is written down.
+    // Alerts that serve as heartbeats are handled at once. Only the others are stored.
     const rest = incoming.filter((each) => each.kind === 'note' || heartbeatsIn?.takesAlert(each, nowMs) !== true)
     const rows: Promise<CommitOutcome>[] = []
     for (let at = 0; at < rest.length; at += MAX_A_ROW) rows.push(store.accept(rest.slice(at, at + MAX_A_ROW), nowMs))
@@ -227,7 +232,8 @@ export class AlertPath implements Alerting {
   }
 
   silences(): readonly Silence[] {
-    // Not through the ledger, which would take each look of an open page for proof that a full disk can be written again.
+    // This bypasses the ledger, which would mistake each poll from the web page for proof that a full disk is writable
+    // again.
     const done = this.#parts.store.transact((rows) => rows.silences(this.#ledger.nowMs()))
     return done.ok ? done.value : []
   }
@@ -260,7 +266,7 @@ export class AlertPath implements Alerting {
     const done = this.#ledger.run(({ rows }) =>
       keys.slice(0, MAX_RELAY_KEYS).map((key) => [key, rows.keyState(key)] as const),
     )
-    // What we cannot look up is unknown: the other one delivers it.
+    // If the lookup fails, the keys count as unknown, so the other relay delivers them.
     return Object.fromEntries(done.ok ? done.value : [])
   }
 
@@ -286,7 +292,10 @@ export class AlertPath implements Alerting {
     await this.#dispatcher.run()
   }
 
-  /** The word that something is over may have been lost with an earlier process. */
+  /**
+   * Resolves stale channel alerts at startup, because the previous process may have ended before it reported the
+   * recovery.
+   */
   #reportWhatIsOver(): void {
     const dead = new Set(this.#parts.store.queues().flatMap((queue) => (queue.dead > 0 ? [queue.channel] : [])))
     for (const { name: channel } of this.#setup.policy.channels) {
@@ -325,8 +334,8 @@ export type KeptState = { readonly channels: ReadonlyMap<string, unknown>; reado
 const QUIET_MS = 90_000_000
 
 /**
- * What an earlier process left: what it was sending is sent again, and nothing waits longer than it rightly can. Undefined
- * where that cannot be written yet.
+ * Recovers the state of the previous process: it requeues interrupted deliveries and clamps implausible due times.
+ * Returns undefined if the store is not writable yet.
  */
 function takeUpState(ledger: Ledger, store: AlertStore, gone: GoneChannels): KeptState | undefined {
   const done = ledger.run((work) => {
@@ -342,8 +351,9 @@ function takeUpState(ledger: Ledger, store: AlertStore, gone: GoneChannels): Kep
 }
 
 /**
- * How far ahead anything can rightly be due. A message is tried at once, since a clock that was set back while nobody ran
- * would hold it back; the patience that a channel asked for is kept with the channel.
+ * Returns how far ahead each kind of due time can legitimately be. Deliveries are retried at once, because a clock that
+ * was set back while the daemon was down would delay them. A backoff that a service requested is stored with the
+ * channel instead.
  */
 function maxAhead({ setup }: Work): MaxAhead {
   const { policy, relayWaitMs } = setup
@@ -356,7 +366,7 @@ function maxAhead({ setup }: Work): MaxAhead {
   }
 }
 
-/** Every configured channel, and those that are gone and left something behind. */
+/** Returns the status of every configured channel, and of removed channels that still have messages. */
 function channelStatuses(setup: Setup, workers: Workers, queues: readonly ChannelQueue[]): AlertingStatus['channels'] {
   const queueOf = new Map(queues.map((queue) => [queue.channel, queue]))
   const names = [...new Set([...setup.policy.channels.map(({ name }) => name), ...queueOf.keys()])]
@@ -382,7 +392,7 @@ function channelStatuses(setup: Setup, workers: Workers, queues: readonly Channe
 
 const MAX_HOOK_NAMES = 50
 
-/** Counts what the hooks answered. Names come from a fixed set; should one not, the table does not grow for ever. */
+/** Counts webhook responses. The names come from a fixed set, but the table is bounded as a precaution. */
 class HookCounts {
   readonly #counts = new Map<string, Map<string, number>>()
 

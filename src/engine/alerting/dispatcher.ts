@@ -24,21 +24,21 @@ export type DispatcherParts = {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-/** Of a few milliseconds each. */
+/** The maximum number of inbox turns at startup. Each takes a few milliseconds. */
 const MAX_FIRST_TURNS = 50
-/** Where something is due that cannot be done yet, such as an answer of the other relay. */
+/** The shortest sleep. It prevents spinning when work is due but blocked, for example on the other relay's response. */
 const MIN_SLEEP_MS = 250
 
-/** The longest sleep: a clock that was set is noticed by then. */
+/** The longest sleep, which bounds the time until a clock change is noticed. */
 const MAX_SLEEP_MS = 3_600_000
 
 type Turn = 'more' | 'done' | 'unwritable'
-/** A part of a turn; answers whether it has more to do. */
+/** One part of a turn. It returns true if it has more work. */
 type Slice = (work: Work) => boolean
 
 /**
- * Everything between the inbox and the queues of the channels. It works in small turns, each a few milliseconds at most,
- * and lets everything else run between them. What fails by an internal error stops no other part of it.
+ * Moves alerts from the inbox to the channel queues. It works in turns of a few milliseconds and yields to the event
+ * loop between them. An internal error in one part does not stop the others.
  */
 export class Dispatcher {
   readonly #parts: DispatcherParts
@@ -75,8 +75,8 @@ export class Dispatcher {
   }
 
   /**
-   * Before the channels begin: what came in last may be the end of what they are about to send. Bounded, so that a full
-   * inbox keeps nobody waiting.
+   * Drains the inbox before the channels start, because the latest alerts may resolve those that are about to be sent.
+   * The work is bounded, so that a full inbox cannot delay delivery.
    */
   takeWhatCameIn(): void {
     for (let turn = 0; turn < MAX_FIRST_TURNS; turn += 1) {
@@ -94,7 +94,7 @@ export class Dispatcher {
     }
   }
 
-  /** All in one transaction; each by itself where one of them throws, so that the others go on. */
+  /** Runs all parts in one transaction. If one throws, each is rerun separately so that the others make progress. */
   async #turn(): Promise<Turn> {
     const { ledger } = this.#parts
     try {
@@ -139,7 +139,7 @@ export class Dispatcher {
     return Math.max(MIN_SLEEP_MS, Math.min(MAX_SLEEP_MS, inMs))
   }
 
-  /** Reported once for each part, since it would come again with every turn. */
+  /** Reports an internal error only once per part, because it would recur on every turn. */
   #internalError(what: string, error: unknown): void {
     const words = error instanceof Error ? (error.stack ?? error.message) : String(error)
     if (this.#internalErrors.has(what)) return

@@ -7,7 +7,10 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Muting } from './intake/muting.ts'
 import type { AlertObservation, LogLevel, Setup } from './parts.ts'
 
-/** One transaction of the alert path: what it reads and writes, and what it sets going once it is on disk. */
+/**
+ * The context of one transaction of the alert path: its rows, its configuration, and the effects to run after the
+ * commit.
+ */
 export type Work = {
   readonly rows: AlertRows
   readonly nowMs: number
@@ -15,16 +18,19 @@ export type Work = {
   readonly muting: Muting
   readonly listDeliveries: (query: DeliveryQuery) => readonly Delivery[]
   readonly effects: Effects
-  /** Runs after the commit, and not at all where there is none. */
+  /** Registers an effect that runs only if the transaction commits. */
   readonly after: (effect: () => void) => void
 }
 
-/** What may follow a commit. */
+/** The effects that can follow a commit. */
 export type Effects = {
-  /** There is something to send. `urgent`: try at once, even where the channel is waiting to be tried again. */
+  /**
+   * Signals that a channel has something to send. If `urgent` is true, the channel tries at once, even during a retry
+   * backoff.
+   */
   readonly wakeChannel: (channel: string, urgent: boolean) => void
   readonly observe: (observation: AlertObservation) => void
-  /** Look again at what is muted, or at all that fires. */
+  /** Requests a muting sweep over the muted incidents or all firing incidents. */
   readonly lookAgain: (at: 'muted' | 'firing') => void
   readonly canaryReturned: (update: AlertUpdate) => void
 }
@@ -39,27 +45,30 @@ export type LedgerParts = {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-/** After a failure to write, how long until it is tried again. */
+/** The retry delay after a failed write. */
 export const STORE_RETRY_MS = 5_000
 
-/** In a storm of alerts so much longer than its own turn the rest of the path lets them come in. */
+/**
+ * During an alert storm, processing pauses for this multiple of its last turn's duration, so that ingestion has
+ * priority.
+ */
 const GIVE_WAY = 9
-/** What is acknowledged must be sent soon all the same. */
+/** The longest such pause, because accepted alerts must still be sent promptly. */
 const MAX_WAY_MS = 250
 
 type Task<T> = (work: Work) => T
 type Waiting = { readonly run: () => void; readonly task: Task<void>; readonly end: (done: Transacted<void>) => void }
 
 /**
- * Every transaction of the alert path goes through here: the wall clock is looked at before, effects follow after. What a
- * task throws is an internal error: nothing of its transaction is written, and it is thrown on.
+ * Runs every transaction of the alert path. It checks for wall clock jumps before each one and runs the effects after
+ * the commit. If a task throws, the transaction is rolled back and the error is rethrown.
  */
 export class Ledger {
   readonly #parts: LedgerParts
   readonly #wall: WallWatch
   #writable = true
   #waiting: Waiting[] = []
-  /** By the monotonic clock: until then alerts that come in have the way. */
+  /** The monotonic time until which ingestion has priority. */
   #wayUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: LedgerParts) {
@@ -95,9 +104,9 @@ export class Ledger {
   }
 
   /**
-   * The same, in one transaction with everybody else who asks for that in this turn of the loop: one wait for the disk
-   * serves them all. A task may be run a second time, where another one of its transaction failed. In a storm the turns
-   * are kept apart: what is acknowledged is safe, and whoever sends must not wait for what is done with it.
+   * Runs a task in one transaction with all others submitted in the same event loop iteration, so that they share one
+   * disk sync. A task may run twice if another task in its transaction fails. During an alert storm the transactions
+   * are spaced out, because accepted alerts are safely stored and senders must not wait for their processing.
    */
   together<T>(task: Task<T>): Promise<Transacted<T>> {
     return new Promise((resolve, reject) => {
@@ -143,14 +152,14 @@ export class Ledger {
         for (const { task } of waiting) task(work)
       })
     } catch {
-      // One of them threw; each by itself shows which.
+      // One task threw, so each is rerun separately to find out which.
       for (const { run } of waiting) run()
       return
     }
     for (const { end } of waiting) end(done)
   }
 
-  /** Somebody set the clock: what was written by the old time is moved before anything is decided by the new one. */
+  /** Shifts the stored timestamps after a wall clock jump, before any decision uses the new time. */
   #followClock(): Transacted<void> {
     const jump = this.#wall.jump(this.#parts.clock.now())
     if (jump === undefined) return { ok: true, value: undefined }
@@ -170,13 +179,13 @@ export class Ledger {
   }
 }
 
-/** More than a clock that is merely disciplined, less than what would hold an alert back. */
+/** This is larger than an ordinary NTP correction, but too small to delay an alert noticeably. */
 const JUMP_MS = 60_000
 
-/** Notices against the monotonic clock that somebody set the wall clock. */
+/** Detects wall clock jumps by comparing the wall clock with the monotonic clock. */
 class WallWatch {
   #offsetMs: number
-  /** When this process began, by the wall clock as it is now. */
+  /** The start time of this process, according to the current wall clock. */
   #startMs: number
 
   constructor(now: At) {
@@ -184,33 +193,36 @@ class WallWatch {
     this.#startMs = now.wallMs
   }
 
-  /** By how much it jumped, and since when its old time was written down; undefined where it did not. */
+  /**
+   * Returns the size of a jump and the time since which rows were written with the old clock, or undefined if there was
+   * no jump.
+   */
   jump(now: At): { readonly sinceMs: number; readonly byMs: number } | undefined {
     const byMs = now.wallMs - now.monoMs - this.#offsetMs
     return Math.abs(byMs) > JUMP_MS ? { sinceMs: this.#startMs, byMs: Math.round(byMs) } : undefined
   }
 
-  /** What was written by the old time has been moved. */
+  /** Records that the stored timestamps have been shifted. */
   settle({ byMs }: { readonly byMs: number }): void {
     this.#offsetMs += byMs
     this.#startMs += byMs
   }
 }
 
-/** A window, and so many payloads in it: more than anybody sends but in a storm. */
+/** An alert storm is at least `STORM` payloads within one window of this length. */
 const WINDOW_MS = 100
 const STORM = 20
 
 /**
- * Whether alerts come in so fast just now that taking them in goes before looking at them: what is acknowledged is safe,
- * and whoever sends must not wait for what is done with it.
+ * Detects alert storms, during which ingestion takes priority over processing. Accepted alerts are safely stored, and
+ * senders must not wait for their processing.
  */
 export class Inflow {
   #windowMs = Number.NEGATIVE_INFINITY
   #now = 0
   #before = 0
 
-  /** A payload came in, at a time of the monotonic clock. */
+  /** Records the arrival of a payload at a monotonic time. */
   note(monoMs: number): void {
     this.#turn(monoMs)
     this.#now += 1
@@ -230,7 +242,7 @@ export class Inflow {
   }
 }
 
-/** Adds lines to the stories of incidents. */
+/** Appends entries to the timelines of incidents. */
 export function addLines(
   work: Work,
   incidents: number | readonly number[],

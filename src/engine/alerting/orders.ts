@@ -12,9 +12,10 @@ import { writeStep } from './intake/incidents.ts'
 import { addLines, type Ledger, type Work } from './ledger.ts'
 import type { AlertObservation, Setup } from './parts.ts'
 
-// What people ask of the alert path: acknowledge, silence, replay. The answer follows the commit.
+// This file implements the operator commands of the alert path: acknowledge, silence and replay. Each responds after
+// the commit.
 
-/** A person has it: what waits for a person's word goes no further. */
+/** Acknowledges an alert, which stops any escalation that waits for an acknowledgement. */
 export function acknowledge(work: Work, id: number, by: string, comment: string): AlertAnswer {
   const [incident] = work.rows.incidents([id])
   if (incident === undefined) return failure('unknown-alert', `There is no alert ${id}.`)
@@ -33,7 +34,7 @@ const MAX_MATCHERS = 50
 
 type Silenced = AlertAnswer & { readonly id?: number }
 
-/** From now on what matches is recorded and sent to nobody. */
+/** Creates a silence. Matching alerts are still recorded, but no notifications are sent. */
 export function silence(work: Work, { matchers, forMs, by, comment }: SilenceRequest): Silenced {
   if (matchers.length === 0) return failure('invalid-matcher', 'A silence without a matcher would silence everything.')
   if (matchers.length > MAX_MATCHERS)
@@ -52,7 +53,7 @@ export function silence(work: Work, { matchers, forMs, by, comment }: SilenceReq
   return { ...answer('silenced', `Alerts that match ${what} are silenced for ${spell(forMs)} (silence ${id}).`), id }
 }
 
-/** What it muted and still fires is sent. */
+/** Ends a silence. The alerts that it muted are sent if they are still firing. */
 export function endSilence(work: Work, id: number, by: string): AlertAnswer {
   const { rows, nowMs, effects } = work
   const found = rows.silences(nowMs).find((each) => each.id === id && each.endsMs > nowMs)
@@ -72,7 +73,7 @@ type ReplayParts = {
   readonly observe: (observation: AlertObservation) => void
 }
 
-/** Sends dead letters again: these, or all of a channel, or all. */
+/** Resends dead letters: those with the given IDs, those of one channel, or all of them. */
 export function replay(
   parts: ReplayParts,
   which: { readonly ids?: readonly number[]; readonly channel?: string },
@@ -136,7 +137,7 @@ function reportGone(parts: ReplayParts): void {
   }
 }
 
-/** Puts dead letters back into their queues, to be sent whole and as things are now. Answers how many. */
+/** Requeues dead letters, to be sent in full with the current state of their alerts. Returns the number requeued. */
 function replayLetters(work: Work, letters: readonly Delivery[], by: string): number {
   const { rows, nowMs, setup } = work
   let count = 0
@@ -144,7 +145,7 @@ function replayLetters(work: Work, letters: readonly Delivery[], by: string): nu
     const [letter] = rows.deliveries([id])
     if (letter?.state !== 'dead' || !setup.isThere(letter.channel)) continue
     rows.updateDelivery({
-      // Who has it already is not notified again.
+      // Recipients who already have the message are not notified again.
       ...(letter.deliveredMs === undefined ? withoutParts(letter) : letter),
       state: 'queued',
       dueMs: nowMs,
@@ -164,7 +165,7 @@ function answer(code: string, sentence: string): AlertAnswer {
   return { ok: true, code, sentence }
 }
 
-/** What an order came to, or why it could not be written. */
+/** Returns the result of a command, or a failure if its transaction could not be committed. */
 export function written<T extends AlertAnswer>(done: Transacted<T>): T | AlertAnswer {
   return done.ok ? done.value : failure('store-unavailable', `It could not be written: ${done.sentence}`)
 }

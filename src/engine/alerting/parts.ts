@@ -9,8 +9,8 @@ import type { Notifier } from '../../ports/notifier.ts'
 import type { RelayPeer } from '../../ports/relay-peer.ts'
 
 /**
- * What the alert path notices about itself, for the core to make alerts of: that something begins, and that it is over.
- * `dead-letter` comes at most once an hour for a channel; `dead-letter-gone` when none of it is left.
+ * The problems and recoveries that the alert path reports about itself, which the core turns into alerts. `dead-letter`
+ * is reported at most once an hour per channel, and `dead-letter-gone` once the channel has no dead letters left.
  */
 export const ALERT_OBSERVATIONS = [
   'channel-failing',
@@ -26,13 +26,13 @@ export const ALERT_OBSERVATIONS = [
 export type AlertObservation = {
   readonly code: (typeof ALERT_OBSERVATIONS)[number]
   readonly sentence: string
-  /** Of those about a channel. */
+  /** The affected channel, if the observation concerns one. */
   readonly channel?: string
 }
 
 export type DrillSettings = {
   readonly everyMs: number
-  /** The minute of the local day at which it is due; any where missing. */
+  /** The minute of the local day at which the drill is due. If it is undefined, the drill can run at any time. */
   readonly atMinute?: number
 }
 
@@ -42,30 +42,30 @@ export type AlertPathParts = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly policy: AlertPolicy
-  /** One for each channel of the policy, by name. */
+  /** One notifier for each channel of the policy, matched by name. */
   readonly channels: readonly Notifier[]
-  /** Minutes since local midnight, from 0 to 1439; UTC where the zone is missing. */
+  /** Returns the minutes since local midnight, from 0 to 1439. It uses UTC if no zone is given. */
   readonly minuteOfDay: (wallMs: number, timeZone: string | undefined) => number
-  /** From 0 up to 1. */
+  /** Returns a random number from 0 up to 1. */
   readonly random: () => number
   readonly sender: string
   readonly timeZone?: string
-  /** The other relay. */
+  /** The client for the other relay. */
   readonly peer?: RelayPeer
   readonly heartbeatsIn?: HeartbeatsIn
   readonly heartbeatsOut?: () => readonly HeartbeatOutStatus[]
   readonly drill?: DrillSettings
-  /** False for an incident of which another instance reminds people now. */
+  /** Returns false if another instance is currently responsible for the incident's reminders. */
   readonly reminds?: (incident: Incident) => boolean
   readonly onObserved: (observation: AlertObservation) => void
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-/** What a reload may change. */
+/** The settings that a reload may change. */
 export type Reconfigured = Pick<AlertPathParts, 'policy' | 'channels'> &
   Partial<Pick<AlertPathParts, 'sender' | 'timeZone' | 'peer' | 'drill' | 'heartbeatsIn' | 'heartbeatsOut'>>
 
-/** The configuration in force, ready to be asked. */
+/** The current alerting configuration, indexed for lookups. */
 export type Setup = {
   readonly policy: AlertPolicy
   readonly routing: Routing
@@ -75,13 +75,13 @@ export type Setup = {
   readonly receiver: (name: string) => ReceiverPolicy | undefined
   readonly channel: (name: string) => ChannelPolicy | undefined
   readonly notifier: (name: string) => Notifier | undefined
-  /** It is configured and can be sent to. */
+  /** Reports whether a channel is configured and has a notifier. */
   readonly isThere: (channel: string) => boolean
   readonly loops: (channel: string) => boolean
   readonly edits: (channel: string) => Notifier['edits']
-  /** It keeps alerts as states, and forgets what it is not sent again. */
+  /** Reports whether a channel is stateful, which means that it expires alerts unless they are resent. */
   readonly keepsStates: (channel: string) => boolean
-  /** Of the local day in which the quiet hours are meant. */
+  /** Returns the minute of the day in the time zone of the quiet hours. */
   readonly quietMinute: (nowMs: number) => number
 }
 

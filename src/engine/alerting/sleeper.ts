@@ -1,11 +1,11 @@
 import type { Clock } from '../../ports/clock.ts'
 
-/** The longest single wait of a Node timer. */
+/** The longest delay that a Node timer supports, rounded down. */
 const MAX_MS = 2_000_000_000
-/** Given as a reason, since one that Node makes costs more than all the rest. */
+/** An explicit abort reason, because creating Node's default reason costs more than the rest of the wake-up. */
 const AWAKE = 'awake'
 
-/** One sleep that can be cut short. A wake that comes between `arm` and `sleep` is not lost. */
+/** An interruptible sleep. A wake-up between `arm` and `sleep` is not lost. */
 export class Sleeper {
   readonly #clock: Clock
   #awake = new AbortController()
@@ -14,7 +14,7 @@ export class Sleeper {
     this.#clock = clock
   }
 
-  /** Before looking what there is to do: what comes from now on ends the next sleep. */
+  /** Call this before checking for work. Any later wake-up ends the next sleep. */
   arm(): void {
     if (this.#awake.signal.aborted) this.#awake = new AbortController()
   }

@@ -7,14 +7,15 @@ import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 import { PeersFeed } from './peers-feed.ts'
 import { WatchedCluster } from './watched-cluster.ts'
 
-/** However fast the views change, they are judged no more often than this. */
+/** The minimum interval between evaluations, however fast the views change. */
 const MIN_MS = 1_000
-/** What was read grows old by itself, without any change. */
+/** The maximum interval between evaluations, because data becomes stale even if nothing changes. */
 const IDLE_MS = 5_000
 
 /**
- * Judges what the nodes of each Proxmox cluster say, and feeds the core: what its guards ask for, and how it stands with
- * each alert about a cluster. To be made even where no cluster is configured: then it ends what an earlier one began.
+ * Evaluates the state that the nodes of each Proxmox cluster report, and feeds the core with the input for its guards
+ * and the state of each cluster alert. It must be created even if no cluster is configured, so that it resolves alerts
+ * from an earlier configuration.
  */
 export class ClusterMonitor {
   readonly #parts: ClusterMonitorParts
@@ -25,7 +26,7 @@ export class ClusterMonitor {
   #clusters: readonly WatchedCluster[] = []
   #reviewedAt: At | undefined
   #running = false
-  /** Set while a change waits for its turn. */
+  /** True while an evaluation is scheduled for a change. */
   #waiting = false
 
   constructor(parts: ClusterMonitorParts, clusters: readonly MonitoredCluster[]) {
@@ -36,13 +37,16 @@ export class ClusterMonitor {
     this.#timer = new WakeTimer(parts.clock, () => this.#review())
   }
 
-  /** To be called after the core has started. */
+  /** Starts monitoring. Call it after the core has started. */
   start(): void {
     this.#running = true
     this.#take(this.#configured)
   }
 
-  /** Watches that stay must be the same objects; those that are gone are closed by whoever made them. */
+  /**
+   * Replaces the set of clusters. A watch that stays must be the same object. The creator of a removed watch must close
+   * it.
+   */
   async reconfigure(clusters: readonly MonitoredCluster[]): Promise<void> {
     this.#configured = clusters
     this.#alerts.forget()
@@ -58,7 +62,7 @@ export class ClusterMonitor {
     await Promise.all(this.#clusters.map((cluster) => cluster.close()))
   }
 
-  /** As of now; undefined for a cluster that is not watched. */
+  /** Returns the current model of a cluster, or undefined if it is not monitored. */
   model(cluster: string): ClusterModel | undefined {
     return this.#clusters.find(({ name }) => name === cluster)?.model()
   }
@@ -88,7 +92,7 @@ export class ClusterMonitor {
     const reviews = this.#clusters.map((cluster) => ({ name: cluster.name, ...cluster.review(open) }))
     const peers: Record<string, PeersView> = {}
     for (const { name, peers: view } of reviews) if (view !== undefined) peers[name] = view
-    // What the guards ask for goes before alerts.
+    // The input for the guards is fed before the alerts.
     this.#peers.put(Object.fromEntries(this.#clusters.map(({ name, endpoints }) => [name, endpoints])), peers)
     this.#alerts.say(
       reviews.flatMap(({ findings }) => findings),
@@ -101,7 +105,7 @@ export class ClusterMonitor {
   }
 
   #sleep(now: At, wakes: readonly (At | undefined)[]): void {
-    // A change that came meanwhile has set its own time.
+    // A change during the evaluation has already set the timer.
     if (this.#waiting) return
     const idle = later(now, IDLE_MS)
     const next = wakes.reduce<At>((soonest, at) => (at !== undefined && reached(at, soonest) ? at : soonest), idle)

@@ -13,7 +13,7 @@ import type { At } from '../../core/time.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
-/** Starts guests of one cluster that a boot has not started, one after the other. */
+/** Starts the guests of one cluster that failed to start when their node booted, one at a time. */
 export class MissedGuests {
   readonly #feed: ClusterMonitorParts['feed']
   readonly #actions: ClusterMonitorParts['actions']
@@ -36,12 +36,12 @@ export class MissedGuests {
     this.#onEnd = onEnd
   }
 
-  /** Begins the next start, if one is due. Answers when to ask again although nothing has changed. */
+  /** Starts the next guest if one is due. Returns the time at which to call again even if nothing changes. */
   step(model: ClusterModel, boots: BootMemory): At | undefined {
     if (this.#running !== undefined || this.#closing.signal.aborted) return undefined
     const before = this.#state
     const { state, start, waitUntil } = missedStart(before, model, boots, this.#isHeld)
-    // Before it is begun: whatever comes of it, it was tried.
+    // The attempt is recorded before it starts, so it counts whatever its outcome.
     this.#state = state
     if (start !== undefined) this.#running = this.#take(start, model, before)
     return waitUntil
@@ -61,7 +61,7 @@ export class MissedGuests {
       ? judgeStart(start, look.value, model)
       : { is: 'unsure' as const, why: clause(look.sentence) }
     if (verdict.is === 'locked' || verdict.is === 'unread' || this.#isHeld(node)) {
-      // Its turn comes again with the next news of the cluster.
+      // The guest is considered again on the next cluster update.
       this.#state = before
       this.#running = undefined
       return

@@ -3,19 +3,19 @@ import type { Finding, OpenAlert } from '../../core/cluster/conditions/judge.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
 /**
- * Says to the core how it stands with the alerts about clusters, and each thing only once. What was said before is read
- * off the core's own rows, which outlive a restart.
+ * Reports each change of a cluster alert to the core exactly once. Earlier reports are read from the core's alert rows,
+ * which survive a restart.
  */
 export class ObservedAlerts {
   readonly #parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>
-  /** What was said to hold, with its sentence: an alert that is disabled has no row to read it off. */
+  /** The text of each condition that was reported as active. It is needed because a disabled alert has no row. */
   #said = new Map<string, string>()
 
   constructor(parts: Pick<ClusterMonitorParts, 'alerts' | 'feed'>) {
     this.#parts = parts
   }
 
-  /** Those that were said to hold and not yet to be over. */
+  /** Returns the alerts that were reported as active and have not been resolved yet. */
   open(): readonly OpenAlert[] {
     const open: OpenAlert[] = []
     for (const { name, subject, state, raised } of Object.values(this.#parts.alerts())) {
@@ -25,7 +25,7 @@ export class ObservedAlerts {
     return open
   }
 
-  /** `findings` of all clusters together. */
+  /** Reports the findings, which must cover all clusters. */
   say(findings: readonly Finding[], open: readonly OpenAlert[]): void {
     const firing = new Set(open.filter((alert) => alert.firing).map(keyOf))
     const known = new Set(open.map(keyOf))
@@ -43,13 +43,13 @@ export class ObservedAlerts {
       }
       const said = before.get(key)
       this.#said.set(key, sentence)
-      // What fires has been reported: its words stay. What waits may still change them.
+      // The text of a firing alert is final. Only a pending alert can still change its text.
       if (said === sentence || (said !== undefined && firing.has(key))) continue
       this.#parts.feed({ kind: 'observed', ...finding })
     }
   }
 
-  /** Alerts of clusters that are watched no longer end. */
+  /** Resolves the alerts of clusters that are no longer monitored. */
   endOthers(clusters: readonly string[]): void {
     for (const { name, subject } of this.open()) {
       const cluster = subject.split('/')[0] ?? ''
@@ -59,7 +59,7 @@ export class ObservedAlerts {
     }
   }
 
-  /** An alert may be enabled now that was not before: everything is said again. */
+  /** Causes all conditions to be reported again, because a reload may have enabled an alert. */
   forget(): void {
     this.#said.clear()
   }

@@ -7,37 +7,42 @@ import type { Actions } from '../../ports/actions.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 
-/** One cluster that is watched. The watch is begun and closed by whoever made it. */
+/** A monitored cluster. The creator of the watch starts and closes it. */
 export type MonitoredCluster = {
   readonly watch: ClusterWatch
-  /** As configured: from it follows how old what was read may be. */
+  /** The configured poll interval, which determines when data counts as stale. */
   readonly pollMs?: number
-  /** Start guests again that a boot of their node has not started. */
+  /** Whether to start guests that failed to start when their node booted. */
   readonly startMissed: boolean
 }
 
 export type ClusterMonitorParts = {
   readonly clock: Clock
-  /** Takes an input into the core; `Engine.feed`. */
+  /** Passes an input to the core, as `Engine.feed` does. */
   readonly feed: (input: Input) => void
-  /** What the core was last fed, of which only the peers are ours. */
+  /** Returns the feeds that the core last received. The monitor only changes the peer data in them. */
   readonly feeds: () => Feeds
-  /** The core's rows of alerts: which of ours were said to hold, across restarts, too. */
+  /** Returns the core's alert rows, which show the conditions that were reported as active, even before a restart. */
   readonly alerts: () => Readonly<Record<string, AlertRecord>>
   readonly hostsOf: (cluster: string) => readonly ClusterHost[]
-  /** Hosts that can be power-cycled and are configured in no watched cluster. */
+  /** Returns the hosts that can be power-cycled and do not belong to a monitored cluster. */
   readonly outsiders?: () => readonly ClusterHost[]
-  /** Addresses of this machine. */
+  /** Returns the addresses of this machine. */
   readonly ownAddresses: () => readonly string[]
-  /** Hosts in maintenance, being updated, off on order or by the plan for power failures. */
+  /**
+   * Returns the hosts that are in maintenance, being updated, or switched off by an operator or the power failure plan.
+   */
   readonly hostsInHands?: () => readonly string[]
-  /** What the plan for power failures is doing there; undefined where it does nothing. */
+  /** Describes what the power failure plan is doing in a cluster, or returns undefined if it is idle. */
   readonly powerFailure?: (cluster: string) => string | undefined
-  /** Whether no guest may be started on this node now: dry-run, a pause, maintenance, an update or a power failure. */
+  /**
+   * Reports whether starting guests on this node is blocked by dry-run, a pause, maintenance, an update or a power
+   * failure.
+   */
   readonly holdsGuests: (cluster: string, node: string) => boolean
   readonly actions: Pick<Actions, 'perform'>
-  /** What nodes' journals report, by node. Whatever is missing is judged by nobody here. */
+  /** Returns the evidence from each node's journal. Conditions without evidence are not evaluated. */
   readonly clues?: (cluster: string) => Omit<Clues, 'inHands' | 'powerFailure'>
-  /** Clean ends that nodes' journals report, by node. */
+  /** Returns the clean shutdowns that the journals report, keyed by node. */
   readonly cleanStops?: (cluster: string) => Readonly<Record<string, CleanStop>>
 }

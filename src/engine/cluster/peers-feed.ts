@@ -2,10 +2,10 @@ import type { PeersView } from '../../core/state/types.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 import type { ClusterMonitorParts } from './parts.ts'
 
-/** The guards look at when the view was read: they are fed at least this often. */
+/** The guards check the age of the view, so it is refreshed at least this often. */
 const RENEW_MS = 10_000
 
-/** Feeds the core what the peers of each cluster say: when it changes, and to show that it is still so. */
+/** Feeds the peer view of each cluster to the core when it changes, and periodically to keep it fresh. */
 export class PeersFeed {
   readonly #parts: Pick<ClusterMonitorParts, 'feeds' | 'feed'>
   #fed: string | undefined
@@ -15,7 +15,7 @@ export class PeersFeed {
     this.#parts = parts
   }
 
-  /** `asked`: the clusters that are watched, each at how many endpoints. */
+  /** `asked` maps each monitored cluster to its number of endpoints. */
   put(asked: Readonly<Record<string, number>>, peers: Readonly<Record<string, PeersView>>): void {
     const content = JSON.stringify([asked, Object.entries(peers).map(([cluster, view]) => [cluster, undated(view)])])
     const readAt = Object.fromEntries(Object.entries(peers).flatMap(([cluster, view]) => datesOf(cluster, view)))
@@ -34,7 +34,7 @@ export class PeersFeed {
   }
 }
 
-/** What it says, without when it was read. */
+/** Returns the content of a view without its timestamps. */
 function undated({ at: _at, boots: _boots, words = {}, ...view }: PeersView): object {
   const said = Object.entries(words).map(([host, { at, ...word }]) => [host, at !== undefined, word])
   return { ...view, words: said }

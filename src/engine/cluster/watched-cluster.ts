@@ -14,14 +14,14 @@ import type { ClusterMonitorParts, MonitoredCluster } from './parts.ts'
 export type Review = {
   readonly peers: PeersView | undefined
   readonly findings: readonly Finding[]
-  /** When to look again although nothing has changed. */
+  /** The time at which to evaluate the cluster again even if nothing changes. */
   readonly wakeAt: At | undefined
 }
 
-/** A model that old is judged again before it is shown. */
+/** A cached model of this age is recomputed before it is returned. */
 const SHOWN_MS = 1_000
 
-/** One cluster: what was judged of it last, and what has to be remembered from one look to the next. */
+/** Holds the latest model of one cluster and the state that is carried from one evaluation to the next. */
 export class WatchedCluster {
   readonly #parts: ClusterMonitorParts
   #cluster: MonitoredCluster
@@ -43,7 +43,7 @@ export class WatchedCluster {
     return this.#cluster.watch.cluster
   }
 
-  /** At how many endpoints it is asked. */
+  /** The number of API endpoints that are polled. */
   get endpoints(): number {
     return this.#cluster.watch.endpoints().filter(({ endpoint }) => endpoint !== '').length
   }
@@ -52,7 +52,7 @@ export class WatchedCluster {
     return watch === this.#cluster.watch
   }
 
-  /** Takes other settings for the same watch: what is remembered of it stays. */
+  /** Applies new settings for the same watch and keeps its state. */
   configure(cluster: MonitoredCluster): void {
     this.#cluster = cluster
   }
@@ -104,7 +104,7 @@ export class WatchedCluster {
   }
 }
 
-/** A clean end that a journal reports counts until the node is back. */
+/** Adds the clean shutdowns that journals report. Each one counts until its node is back. */
 function withJournalStops(
   signs: StopSigns,
   fromJournals: Readonly<Record<string, CleanStop>>,

@@ -22,7 +22,7 @@ import { placed } from './tracks.ts'
 type Target = { readonly monitor: GuestMonitor; readonly guest: GuestModel }
 type Status = Promise<GuestAnswer<GuestWatchdogStatus>>
 
-/** What operators may ask about the watchdogs of VMs, in any cluster. */
+/** Implements the operator commands for VM watchdogs across all clusters. */
 export class GuestCommands implements GuestWatchdogs {
   readonly #monitors: () => readonly GuestMonitor[]
   readonly #tests = new Map<string, HangTest>()
@@ -142,7 +142,7 @@ async function statusOf({ monitor, guest }: Target): Status {
   return { ok: true, value }
 }
 
-/** Answers with the status as it is read back. */
+/** Changes a VM's watchdog device and returns the status that is read back afterwards. */
 async function change(
   target: Target,
   by: string,

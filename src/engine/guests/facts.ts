@@ -4,7 +4,7 @@ import { diagnose, type WatchdogFacts } from '../../core/guests/diagnosis.ts'
 import type { GuestTrack } from '../../core/state/features/guests.ts'
 import type { Vm, VmApi, VmOutcome } from '../../ports/vms.ts'
 
-/** Looks at one VM's watchdog, as far as privileges allow. Only `inspect` runs a command in the guest. */
+/** Reads the state of one VM's watchdog, as far as the privileges allow. Only `inspect` runs a command in the guest. */
 export async function readFacts(vms: VmApi, vm: Vm, depth: 'read' | 'inspect'): Promise<VmOutcome<WatchdogFacts>> {
   const [settings, sample] = await Promise.all([vms.settings(vm), vms.sample(vm)])
   if (!settings.ok) return settings
@@ -18,10 +18,13 @@ export async function readFacts(vms: VmApi, vm: Vm, depth: 'read' | 'inspect'): 
   return { ok: true, value: { ...outside, boot: boot.value, ...inside } }
 }
 
-/** VMs of one node that an audit looks into. */
+/** The maximum number of VMs per node that an audit examines. */
 const MAX_AUDITED = 20
 
-/** The running VMs with a watchdog, except those that the monitor has seen feeding it. Known cases go first. */
+/**
+ * Audits the running VMs that have a watchdog, except those that are known to feed it. VMs with known boot data come
+ * first.
+ */
 export async function auditGuests(
   vms: VmApi,
   guests: readonly GuestModel[],

@@ -12,11 +12,14 @@ import { readFacts } from './facts.ts'
 import type { GuestMonitor } from './monitor.ts'
 import { placed } from './tracks.ts'
 
-/** After the watchdog's timeout and this, the panicked kernel reboots by itself: a failed test leaves nothing hung. */
+/**
+ * The panicked kernel reboots by itself this long after the watchdog's timeout, so a failed test does not leave the VM
+ * hung.
+ */
 const FALLBACK_S = 120
 const BOOT_MS = 300_000
 const POLL_MS = 2_000
-/** After any other failure the command may have run. */
+/** The failure codes that prove that the command did not run. After any other failure it may have run. */
 const NOT_RUN: readonly string[] = [
   'not-leader',
   'forbidden',
@@ -25,7 +28,7 @@ const NOT_RUN: readonly string[] = [
   'agent-error',
   'agent-no-reply',
 ]
-/** Every machine with Docker has it. */
+/** Every machine that runs Docker has this address, so it does not identify a VM. */
 const DOCKER_BRIDGE = '172.17.0.1'
 
 export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts: WatchdogFacts): string | undefined {
@@ -35,7 +38,7 @@ export function whyUntestable({ parts }: GuestMonitor, { id }: GuestModel, facts
   if (parts.ownAddresses().some((address) => address !== DOCKER_BRIDGE && guest.addresses.includes(address))) {
     return 'proxmox-watchdog itself runs in this VM.'
   }
-  // Whoever tests a VM may well be watching its console.
+  // Console sessions are ignored, because the operator may be watching the console during the test.
   const running = model.tasks.filter((each) => isRunning(each) && !/^(?:vnc|spice|term)proxy$/.test(each.type))
   const task = taskOnGuest(running, guest.vmid, guest.node)
   return whyNotTest(facts) ?? outsideHold({ ...guest, task }, model, facts.sample.lock)?.sentence

@@ -9,20 +9,20 @@ import type { GuestParts } from './parts.ts'
 import { GuestRecovery } from './recovery.ts'
 import { GuestTracks } from './tracks.ts'
 
-/** VMs of one node whose agents are called in one poll. */
+/** The maximum number of guest agents per node that are queried in one poll. */
 const MAX_VISITS = 8
-/** Privileges may be granted later. */
+/** Permissions are reread at this interval, because privileges may be granted later. */
 const PERMISSIONS_MS = 600_000
 
 /**
- * Watches the VMs of one cluster. A poll is one call for each node that has a VM worth watching, and a visit to a few
- * agents there.
+ * Monitors the VMs of one cluster. Each poll makes one request per node that has a monitored VM, and queries a few
+ * guest agents on that node.
  */
 export class GuestMonitor {
   readonly parts: GuestParts
   readonly tracks: GuestTracks
   #recovery: GuestRecovery
-  /** VMs that a command found with a device. The model may take an hour to learn of it. */
+  /** The VMs in which an operator command found a watchdog device. The cluster model can take an hour to show it. */
   readonly #withDevice = new Set<string>()
   readonly #unreadNodes = new Set<string>()
   #access: { readonly at: At; readonly mayRead: (vmid: number) => boolean } | undefined
@@ -47,7 +47,7 @@ export class GuestMonitor {
     return this.parts.gate?.refusal() === undefined
   }
 
-  /** Another instance may have spent budgets and reported resets meanwhile. */
+  /** Reloads the state, because another instance may have used reset budgets and reported resets in the meantime. */
   roleChanged(): void {
     this.tracks.reload()
     this.#recovery = new GuestRecovery(this.parts, this.tracks)
@@ -117,7 +117,7 @@ export class GuestMonitor {
     const visitable = sampled
       .map((guest) => ({ guest, track: this.tracks.of(guest.id) }))
       .filter(({ guest, track }) => guest.agent === true || track.signs.restart !== undefined)
-    // One at a time: pvedaemon has only three workers.
+    // The agents are queried one at a time, because pvedaemon has only three workers.
     for (const { guest } of dueVisits(visitable, recovery() !== undefined, MAX_VISITS, began)) {
       if (signal.aborted || elapsedMs(began, clock.now()) > intervalMs) return
       await this.#visit(guest)
@@ -157,7 +157,7 @@ export class GuestMonitor {
     const { signs, record } = this.tracks.of(guest.id)
     const boot = await vms.boot(guest, signs.boot)
     if (!boot.ok) return
-    // A rollback since the last sample may have brought back an old boot, with its bootstatus.
+    // A rollback since the last sample may have restored an old boot, including its bootstatus.
     if (boot.value.timer?.causedBoot === true && boot.value.id !== record.run.bootId) {
       const sample = await vms.sample(guest)
       if (!sample.ok) return

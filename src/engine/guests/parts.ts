@@ -11,11 +11,11 @@ import type { ServiceJournal } from '../../ports/journal.ts'
 import type { Gate } from '../../ports/pair.ts'
 import type { VmApi } from '../../ports/vms.ts'
 
-/** What the watch over one cluster's VMs needs. */
+/** The dependencies of the VM monitor for one cluster. */
 export type GuestParts = {
   readonly clock: Clock
   readonly watch: Pick<ClusterWatch, 'cluster' | 'refresh' | 'lookAtGuest' | 'permissions'>
-  /** Where several instances run: only the leader watches guests. */
+  /** Set if several instances run, in which case only the leader monitors guests. */
   readonly gate?: Gate
   readonly vms: VmApi
   readonly model: () => ClusterModel
@@ -29,9 +29,12 @@ export type GuestParts = {
   readonly siteHold: (guest: GuestModel) => Hold | undefined
   /** Changes a VM through the runner. */
   readonly act: (purpose: 'guest-recovery' | 'order', guest: GuestModel, work: VmWork) => Promise<ActionResult>
-  /** `known`: addresses that used to answer, which the agent of a hung guest no longer reports. */
+  /**
+   * Probes a guest. `known` lists addresses that replied earlier, because the agent of a hung guest no longer reports
+   * them.
+   */
   readonly probe: (guest: GuestModel, known: readonly string[]) => Promise<ProbeReplies>
   readonly ownAddresses: () => readonly string[]
-  /** Ends everything, including the calls of `vms`. */
+  /** Stops all work, including the calls of `vms`. */
   readonly signal: AbortSignal
 }

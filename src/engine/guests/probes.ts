@@ -16,7 +16,7 @@ type Parts = {
 const MAX_ADDRESSES = 4
 const DEADLINE_MS = 8_000
 
-/** The entry under `hosts` that has the guest's name, or else one of its addresses. */
+/** Returns the entry under `hosts` that matches the guest's name, or failing that, one of its addresses. */
 export function hostOfGuest(hosts: readonly Host[], guest: Guest, known: readonly string[]): Host | undefined {
   return (
     hosts.find(({ name }) => name.toLowerCase() === guest.name.toLowerCase()) ??
@@ -24,7 +24,10 @@ export function hostOfGuest(hosts: readonly Host[], guest: Guest, known: readonl
   )
 }
 
-/** A guest's own probes: those of its entry under `hosts`, or else pings to its addresses. */
+/**
+ * Probes a guest. It uses the verdict of the guest's entry under `hosts` if there is one, and otherwise pings the
+ * guest's addresses.
+ */
 export class GuestProbes {
   readonly #parts: Parts
   #icmp: Promise<Probe> | undefined
@@ -41,7 +44,8 @@ export class GuestProbes {
       const lives = verdict === 'up' || verdict === 'wedged'
       return { answered: lives ? [host.address] : [], dead: verdict === 'down' ? [host.address] : [] }
     }
-    // An address that this machine has too, such as that of a Docker bridge, would always answer.
+    // Addresses that this machine also has, such as that of a Docker bridge, are skipped because they would always
+    // reply.
     const own = ownAddresses()
     const addresses = [...new Set([...known, ...guest.addresses])].filter((address) => !own.includes(address))
     if (addresses.length === 0) return { answered: [], dead: [] }

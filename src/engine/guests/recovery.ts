@@ -10,11 +10,11 @@ import { type At, elapsedMs } from '../../core/time.ts'
 import type { GuestParts } from './parts.ts'
 import { type GuestTracks, placed } from './tracks.ts'
 
-/** A last look that takes longer than this is no longer about now. */
+/** If the final check takes longer than this, its result is considered stale. */
 const LAST_LOOK_MS = 30_000
 const TASKS_SINCE_S = 3_600
 
-/** Resets hung VMs where the core decides so, and raises the alert for those that stay hung. */
+/** Resets hung VMs when the core decides to, and raises an alert for those that stay hung. */
 export class GuestRecovery {
   readonly #parts: GuestParts
   readonly #tracks: GuestTracks
@@ -26,7 +26,9 @@ export class GuestRecovery {
     this.#tracks = tracks
   }
 
-  /** Pings the agent and probes the guest. Returns whether the agent answered, if it could be asked. */
+  /**
+   * Pings the agent and probes the guest. Returns whether the agent responded, or undefined if it could not be queried.
+   */
   async checkLife(guest: GuestModel): Promise<boolean | undefined> {
     const { vms, probe, recovery } = this.#parts
     const policy = recovery()
@@ -65,7 +67,7 @@ export class GuestRecovery {
     if (decision.do === 'hold') this.#hold(guest, decision.hold)
   }
 
-  /** Reads everything again and decides again. */
+  /** Rereads all state and repeats the decision immediately before a reset. */
   async #resetAfterLastLook(guest: GuestModel): Promise<void> {
     const { watch, vms, clock, signal } = this.#parts
     const unsure = (sentence: string) => this.#hold(guest, { code: 'last-look', sentence })
@@ -89,7 +91,10 @@ export class GuestRecovery {
     return decision.do === 'reset' ? this.#reset(guest, decision.track) : this.#leave(guest, decision)
   }
 
-  /** It is sent once. One that fails or times out may still have landed, and stays charged to the budget. */
+  /**
+   * Sends the reset exactly once. A reset that fails or times out may still have taken effect, so it counts against the
+   * budget.
+   */
   async #reset(guest: GuestModel, charged: GuestTrack): Promise<void> {
     const before = this.#tracks.of(guest.id)
     const signs = this.#signsOf(guest)
@@ -135,7 +140,10 @@ export class GuestRecovery {
     this.#observe(guest.id, true, sentence)
   }
 
-  /** Also the alerts of an earlier process, which stay until there is evidence against them. */
+  /**
+   * Resolves the alerts of VMs that are no longer hung. Alerts from a previous process stay open until there is
+   * evidence of recovery.
+   */
   #resolve(model: ClusterModel): void {
     const prefix = this.#tracks.keyOf('')
     const open = Object.values(this.#parts.alerts())

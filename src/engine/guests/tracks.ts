@@ -15,11 +15,13 @@ import type { GuestParts } from './parts.ts'
 
 export type NamedGuest = Pick<GuestModel, 'id' | 'name' | 'node' | 'watchdog'>
 
-/** Polls that may be missed before the evidence is dropped. */
+/** The number of polls that may be missed before the evidence is discarded. */
 const MAX_MISSED_POLLS = 4
 const MIN_GAP_MS = 120_000
 
-/** What is known of each VM of one cluster. Records are written when they change, and before anything is reported. */
+/**
+ * Tracks the state of each VM in one cluster. Records are written when they change, and before any event is reported.
+ */
 export class GuestTracks {
   readonly #parts: GuestParts
   readonly #tracks = new Map<string, GuestTrack>()
@@ -38,7 +40,7 @@ export class GuestTracks {
     return this.#tracks.get(id) ?? NEW_TRACK
   }
 
-  /** Applies new evidence, and reports the expiry that it shows, if any. */
+  /** Applies new evidence, and reports a watchdog expiry if the evidence shows one. */
   update(guest: NamedGuest, take: (track: GuestTrack, now: At) => Noticed): void {
     const before = this.of(guest.id)
     const { witness, ...track } = take(before, this.#parts.clock.now())
@@ -84,7 +86,7 @@ export class GuestTracks {
     this.#load()
   }
 
-  /** Also the subject of its alerts. */
+  /** Returns the storage key of a VM, which is also the subject of its alerts. */
   keyOf(id: string): string {
     return `${this.#parts.watch.cluster}/${id}`
   }
@@ -97,7 +99,7 @@ export class GuestTracks {
   }
 }
 
-/** `web1 (qemu/100) on pve1`. */
+/** Returns a guest's name together with its node, for use in messages. */
 export function placed(guest: NamedGuest): string {
   return `${guestName(guest)} on ${guest.node}`
 }

@@ -33,12 +33,12 @@ import { DisarmRun, type RunParts } from './run.ts'
 
 export type DisarmServiceParts = Pick<RunParts, 'clock' | 'actions' | 'store' | 'report' | 'late'> & {
   readonly state: () => State
-  /** As they are now: a reload may change them. */
+  /** Returns the current watches, which a reload may change. */
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
 }
 
-/** Who disarms and arms the watchdogs of nodes. What is to be armed again is on disk before anything is disarmed. */
+/** Disarms and arms node watchdogs. The record needed to arm a watchdog again is stored before anything is disarmed. */
 export class DisarmService implements NodeWatchdogs {
   readonly #parts: DisarmServiceParts
   readonly #runs = new Map<string, DisarmRun>()
@@ -51,7 +51,7 @@ export class DisarmService implements NodeWatchdogs {
     this.#store = parts.store
   }
 
-  /** Goes on with what a process before this one left, and arms again what is overdue. */
+  /** Resumes the operations of the previous process, and arms any watchdog whose deadline has passed. */
   start(): void {
     const now = this.#clock.now()
     for (const kept of this.#store.load()) {
@@ -120,7 +120,7 @@ export class DisarmService implements NodeWatchdogs {
     return 'code' in checked ? checked : undefined
   }
 
-  /** Looks, and changes nothing. */
+  /** Checks whether a disarm request can proceed, without changing anything. */
   async #check(request: DisarmRequest): Promise<NodeWatchdogAnswer | { wanted: DisarmRow; inside?: Inside }> {
     const found = this.#find(request)
     if (!found.ok) return found
@@ -145,11 +145,11 @@ export class DisarmService implements NodeWatchdogs {
     if ('code' in known) return known
     const now = this.#clock.now()
     const { settledAt: _, askedAt: __, ...rest } = known
-    // This is a person's order, so it also arms HA that a person has disarmed.
+    // This is an operator's order, so it also arms HA that was disarmed by hand.
     const isDisarmed = judgeCluster(found.watch.views(), now).ha?.value.armed === 'disarmed'
     const haAsked = rest.haAsked || isDisarmed
     const row = { ...rest, haAsked, goal: 'armed' as const, by, since: now, note: 'It is being armed again.' }
-    // What cannot be written is done all the same: armed is the safe end.
+    // Arming proceeds even if the write fails, because armed is the safe state.
     this.#store.put(row)
     this.#run(row)
     const next = letGo(haAsked ? this.#owners(cluster, name.node) : [])
@@ -158,7 +158,10 @@ export class DisarmService implements NodeWatchdogs {
     return { ok: true, code: 'arming', sentence }
   }
 
-  /** Without a row of ours: what is to be undone is seen, or nothing is. */
+  /**
+   * Builds a record from the observed state of a node that the watchdog did not disarm itself, or reports that there is
+   * nothing to arm.
+   */
   async #disarmedByOthers(node: string, by: string, watch: ClusterWatch): Promise<DisarmRow | NodeWatchdogAnswer> {
     const { cluster } = watch
     await watch.refresh(['status', 'ha'])
@@ -195,7 +198,7 @@ export class DisarmService implements NodeWatchdogs {
       by,
       madeAt: now,
       acceptsQuorumLoss,
-      // What an earlier request has done is still to be undone.
+      // Changes from an earlier request must still be undone.
       haAsked: known?.haAsked ?? false,
       muxTouched: known?.muxTouched ?? false,
       since: now,
@@ -269,7 +272,10 @@ export class DisarmService implements NodeWatchdogs {
     return failure('no-such-node', `Several clusters have a node called ${node}. Specify one of: ${names}.`)
   }
 
-  /** A cluster that does not answer can still be asked to be armed again. */
+  /**
+   * Returns the clusters that have a disarm record for a node, so that it can be armed even while its cluster is not
+   * responding.
+   */
   #remembered(among: readonly ClusterWatch[], node: string): readonly ClusterWatch[] {
     return among.filter(({ cluster }) => this.#runs.get(keyOf({ cluster, node }))?.row !== undefined)
   }
@@ -279,7 +285,7 @@ type Found = Result<{ watch: ClusterWatch }, CodedFailure<'no-such-node'>>
 
 const IDLE: NodeWatchdogWork = { working: false, steps: [] }
 
-/** The collection `disarms` of the journal. */
+/** Returns a store that is backed by the journal's `disarms` collection. */
 export function journalDisarms(journal: ServiceJournal): DisarmStore {
   return {
     load: () => Object.values(journal.state().disarms),

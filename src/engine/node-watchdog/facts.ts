@@ -9,17 +9,20 @@ export type FactsParts = {
   readonly watch: ClusterWatch
   readonly shell?: NodeShell
   readonly model: ClusterModel
-  /** Seconds of the wall clock. */
+  /** The current wall clock time in seconds. */
   readonly nowS: number
   readonly signal?: AbortSignal
 }
 
-/** watchdog-mux and softdog speak at boot, and HA when it takes or leaves the watchdog. */
+/**
+ * The period after boot that is read from the journal. watchdog-mux and softdog log at boot, and HA logs when it
+ * acquires or releases the watchdog.
+ */
 const BOOT_S = 600
 const TAIL_LINES = 2_000
 const MAX_BYTES = 1024 * 1024
 
-/** What one node reports about its watchdog: its journal since it booted, and itself from inside where that is configured. */
+/** Collects the facts about one node's watchdog from its journal since boot, and over SSH if that is configured. */
 export async function nodeFacts(node: string, parts: FactsParts): Promise<NodeFacts> {
   const { model, shell, signal } = parts
   const known = model.nodes.find(({ name }) => name === node)
@@ -51,7 +54,7 @@ async function linesOf(node: string, uptimeS: number | undefined, { watch, nowS,
   const tail = await ask({ lastEntries: TAIL_LINES })
   if (!tail.ok) return tail
   const first = begin?.value.lines ?? []
-  // Where the tail reaches back to the boot the same lines come twice, which says nothing else.
+  // If the tail reaches back to the boot, the two ranges overlap, so the duplicate lines are dropped.
   const last = first.at(-1)
   const from = last === undefined ? -1 : tail.value.lines.lastIndexOf(last)
   return { ok: true, lines: [...first, ...tail.value.lines.slice(from + 1)] }

@@ -13,15 +13,15 @@ import type { DisarmStore, NodeWatchdogWork } from '../../ports/node-watchdog.ts
 
 export type RunParts = {
   readonly clock: Clock
-  /** Asked again each time: a reload may have changed them. */
+  /** Returns the current watch. It is called each time, because a reload may replace it. */
   readonly watch: () => ClusterWatch | undefined
   readonly shell: () => NodeShell | undefined
   readonly actions: Pick<Actions, 'perform'>
   readonly store: DisarmStore
-  /** The owners of HA being disarmed, except for this row. */
+  /** Returns the other owners that are keeping HA disarmed. */
   readonly owners: () => Sight['owners']
   readonly report: (row: DisarmRow, sentence: string, kind: 'begun' | 'disarmed' | 'armed' | 'trouble') => void
-  /** It is not armed again in time; undefined once it is. */
+  /** Reports that the watchdog was not armed again in time. `sentence` is undefined once it has been armed. */
   readonly late: (row: DisarmRow, sentence: string | undefined) => void
 }
 
@@ -30,10 +30,10 @@ const LATE_MS = 300_000
 const MAX_STEPS = 100
 const MAX_SLEEP_MS = 3_600_000
 const SECTIONS = ['status', 'votes', 'qdevice', 'ha'] as const
-/** Trying again changes nothing about these. */
+/** The failure codes that a retry cannot fix. */
 const HARD: ReadonlySet<string> = new Set(['not-supported', 'forbidden', 'rejected', 'not-found', 'unauthorized'])
 
-/** Carries out what is wanted of one node, one step after the other, until nothing is left to be undone. */
+/** Moves one node's watchdog to the requested state step by step, and runs until all changes have been undone. */
 export class DisarmRun {
   readonly #parts: RunParts
   readonly #closing = new AbortController()
@@ -55,7 +55,7 @@ export class DisarmRun {
     this.#loop = this.#go()
   }
 
-  /** Another request for the same node, already on disk. */
+  /** Switches to a new request for the same node. The caller has already stored it. */
   replace(row: DisarmRow): void {
     const ended = this.#row === undefined
     this.#row = row
@@ -87,14 +87,15 @@ export class DisarmRun {
       if (before === undefined) return
       const row = turned(before, { now: this.#parts.clock.now() })
       if (row !== before) {
-        // Armed again it is even where that cannot be written: a restart would find the deadline over.
+        // Arming proceeds even if this write fails, because a restarted process would also find the deadline expired.
         this.#keep(row)
         this.#say(row.note)
-        // Whoever waits for the word to begin has to know that it does not come.
+        // An operator may be waiting for the confirmation that the watchdog is disarmed, and must learn that it will
+        // not come.
         if (before.settledAt === undefined) this.#parts.report(row, row.note, 'trouble')
       }
       const sight = await this.#look(row)
-      // Somebody may have asked for something else meanwhile.
+      // A new request may have arrived in the meantime.
       if (this.#row !== row || this.#closing.signal.aborted) continue
       await this.#take(nextStep(row, sight), row, sight)
     }
@@ -145,7 +146,7 @@ export class DisarmRun {
     }
   }
 
-  /** On disk before it is asked: whatever happens then, its deadline is known. */
+  /** Asks HA to disarm. The record is stored first, so the deadline is known whatever happens next. */
   async #disarmHa(row: DisarmRow, sight: Sight): Promise<void> {
     // HA ignores a second request, so a row that joins another owner takes over its mode.
     const joined = sight.armed === 'disarmed' ? sight.owners.find(({ undoes }) => undoes) : undefined
@@ -160,10 +161,10 @@ export class DisarmRun {
     this.#say(asked.note)
     if (sight.trusted && sight.armed === 'disarmed') return
     const result = await this.#perform('disarm', row, { do: 'quiet-ha', way: 'disarm', mode: row.mode })
-    // Somebody may have asked for something else meanwhile.
+    // A new request may have arrived in the meantime.
     if (result.outcome === 'done' || this.#row !== asked) return
     this.#say(result.sentence)
-    // What is refused has not happened; what was there before this request is still to be undone.
+    // A refused request had no effect, but changes from earlier requests must still be undone.
     if (HARD.has(result.code)) this.#turnBack({ ...asked, haAsked: row.haAsked }, result.sentence)
   }
 
@@ -181,7 +182,7 @@ export class DisarmRun {
     this.#say(step.sentence)
     const purpose = row.goal === 'disarmed' ? 'disarm' : 'order'
     const result = await this.#perform(purpose, row, { do: 'on-node', node: row.node, act: step.act })
-    // What came of it is looked at, whatever was answered.
+    // Force a new inspection of the node, whatever the command returned.
     this.#inside = undefined
     if (result.outcome === 'done') return
     this.#say(result.sentence)
@@ -224,7 +225,7 @@ export class DisarmRun {
     return kept
   }
 
-  /** Only what is new: the same is said once. */
+  /** Appends a progress step, unless it repeats the previous one. */
   #say(sentence: string): void {
     if (this.#steps.at(-1)?.sentence === sentence) return
     this.#lastId += 1
@@ -238,7 +239,7 @@ export class DisarmRun {
     this.#parts.late(row, `The watchdog of ${row.node} should be armed again by now, but is not. ${sentence}`)
   }
 
-  /** What is settled sleeps until its deadline; nothing needs to be looked at before. */
+  /** Sleeps until the next poll. Once the watchdog is disarmed, no polling is needed before the deadline. */
   async #sleep(row: DisarmRow): Promise<void> {
     const { clock } = this.#parts
     const rests = row.settledAt !== undefined && row.goal === 'disarmed'

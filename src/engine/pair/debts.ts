@@ -13,21 +13,24 @@ const LOUD_AFTER_TRIES = 3
 type Debt = { readonly breadcrumb: FoundBreadcrumb; failures: number; notBeforeMs: number; paying?: Promise<void> }
 
 export type Standing = {
-  /** Whether etcd names a leader whose rows this instance has. */
+  /** Reports whether etcd names a leader whose rows this instance has replicated. */
   readonly isInformed: () => boolean
-  /** Resolves once etcd was asked again, whatever came of it. */
+  /** Resolves after the next exchange with etcd, whether or not it succeeded. */
   readonly refresh: () => Promise<void>
 }
 
-/** The ONs that an instance still owes while it does not lead. Each is paid once, unless a leader sees to it. */
+/**
+ * Tracks the outlets that this instance switched off as leader and must still switch on. It sends each ON once, unless
+ * a leader takes care of it.
+ */
 export class Debts {
-  /** Operations with an OFF of which etcd has not confirmed that it ended within the term. */
+  /** The operations with an OFF that etcd has not confirmed as finished within the term. */
   readonly mayBeLate = new Set<string>()
   readonly #parts: PairParts
   readonly #standing: Standing
   #debts = new Set<Debt>()
   #isStopping = false
-  /** The operations of this term that have a breadcrumb, and whether an OFF of theirs may have left. */
+  /** Maps each operation of this term that has a breadcrumb to whether its OFF may have been sent. */
   readonly #hasCut = new Map<string, boolean>()
 
   constructor(parts: PairParts, standing: Standing) {
@@ -35,22 +38,23 @@ export class Debts {
     this.#standing = standing
   }
 
-  /** The leader has decided on an OFF. */
+  /** Records that the leader has decided to send an OFF. */
   issued(operation: string): void {
     const { intents } = this.#parts.state()
     for (const id of this.#hasCut.keys()) if (intents[id] === undefined) this.#hasCut.delete(id)
     if (!this.#hasCut.has(operation)) this.#hasCut.set(operation, false)
   }
 
-  /** etcd has allowed it. */
+  /** Records that etcd has permitted the OFF. */
   permitted(operation: string): void {
     this.#hasCut.set(operation, true)
     this.mayBeLate.add(operation)
   }
 
-  /** From now on the breadcrumbs are paid here, and not by the engine. */
+  /** Takes over the breadcrumbs from the engine, so that this class sends their ONs. */
   load(): void {
-    // A successor may never hear of an OFF that etcd did not allow, and paying for it would cut its own cycle short.
+    // A successor may never learn of an OFF that etcd did not permit, and an ON for it could cut the successor's own
+    // power cycle short.
     for (const [operation, hasCut] of this.#hasCut) if (!hasCut) this.#parts.breadcrumbs.remove(operation)
     this.#hasCut.clear()
     this.#debts = new Set(this.#read().map((breadcrumb) => ({ breadcrumb, failures: 0, notBeforeMs: 0 })))
@@ -64,7 +68,10 @@ export class Debts {
     return open
   }
 
-  /** A new leader owes what it has inherited, even if it is cut off or loses its state in turn. */
+  /**
+   * Writes breadcrumbs for inherited operations, so that a new leader restores power even if it is cut off or loses its
+   * state in turn.
+   */
   assume(): void {
     const { state, breadcrumbs, clock } = this.#parts
     for (const { operation, leg } of cutLegs(state())) {
@@ -76,7 +83,7 @@ export class Debts {
     }
   }
 
-  /** Begins to pay what is due. */
+  /** Starts sending the ONs that are due. */
   step(): void {
     for (const debt of this.#debts) {
       if (debt.paying !== undefined || this.#parts.clock.now().monoMs < debt.notBeforeMs) continue
@@ -89,7 +96,7 @@ export class Debts {
     }
   }
 
-  /** At a stop, what no leader is known to see to is due at once. Answers whether any of that is left. */
+  /** Makes every ON that no leader is known to handle due at once, for shutdown. Returns true if any are left. */
   hurry(): boolean {
     this.#isStopping = true
     return [...this.#debts].some((debt) => this.#judge(debt) === 'pay')
@@ -112,7 +119,7 @@ export class Debts {
       return this.#fail(debt, `${device} is not the device that was pinned.`)
     }
     if (found.reading?.state === 'on') return this.#settleUnlessLanding(debt)
-    // An OFF of another leader is in etcd before it is at the outlet, so it shows in rows that are read now.
+    // Another leader writes an OFF to etcd before sending it, so a fresh read will show it.
     await this.#standing.refresh()
     if (this.#judge(debt) !== 'pay') return
     const turned = await this.#send(debt, 'on')

@@ -27,7 +27,8 @@ import { Term } from './term.ts'
 const DONE = { ok: true } as const
 
 /**
- * Which role this instance has. It leads only on etcd's word; its own clock can end a term, but never begin or prolong one.
+ * Determines the role of this instance. It only leads if etcd confirms that. The local clock can end a term, but never
+ * start or extend one.
  */
 export class Election {
   role: Role = 'follower'
@@ -40,13 +41,13 @@ export class Election {
   readonly debts: Debts
   readonly #parts: PairParts
   #lease: string | undefined
-  /** The lease of a term that is over. Its key keeps the others waiting until it is revoked. */
+  /** The lease of a finished term. Its key blocks the other instances until the lease is revoked. */
   #spentLease: string | undefined
   #trouble: string | undefined
   #storeLost: string | undefined
-  /** When etcd last showed a leader to follow, or confirmed this one. */
+  /** The last time at which etcd showed a leader to follow, or confirmed this instance as leader. */
   #ledMs: number
-  /** When no other instance was last fitter to lead. */
+  /** The last time at which no other instance was better suited to lead. */
   #fitMs: number
   #isInformed = false
   #awaitingTick: (() => void)[] = []
@@ -63,12 +64,12 @@ export class Election {
     this.#fitMs = this.#ledMs
   }
 
-  /** Why etcd cannot be used. */
+  /** The reason why etcd cannot be used. */
   get trouble(): string | undefined {
     return this.#trouble ?? this.term?.trouble
   }
 
-  /** Why nothing may be cut here now. */
+  /** Returns the reason why this instance must not cut power now, if any. */
   refusal(): string | undefined {
     const { name } = this.#parts.settings
     const { leader, trouble } = this
@@ -92,7 +93,7 @@ export class Election {
     if (this.#lease !== undefined) await this.#parts.store.revoke(this.#lease)
   }
 
-  /** One exchange with etcd. */
+  /** Runs one exchange with etcd. */
   async tick(): Promise<void> {
     const awaiting = this.#awaitingTick.splice(0)
     const done = await this.#exchange()
@@ -104,11 +105,11 @@ export class Election {
     for (const resolve of awaiting) resolve()
   }
 
-  /** After a lease without a leader, this one or another, the instance is on its own. */
+  /** Detaches the instance if it has seen no leader, including itself, for a whole lease. */
   watchLease(): void {
     const { leaseMs, name } = this.#parts.settings
     if (this.role === 'detached' || this.#nowMs() - this.#ledMs < leaseMs) return
-    // All was well when it last asked: the process was suspended, and asks again before it notifies anybody.
+    // If the last exchange succeeded, the process was suspended. It asks etcd again before it sends any notification.
     const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isInformed)
     this.#stepDown(`etcd has not confirmed it for ${spell(leaseMs)}.`)
     if (wasSuspended) {
@@ -128,7 +129,7 @@ export class Election {
     const { lease } = held
     const askedAt = this.#parts.clock.now()
     const live = await this.#read([LIVE])
-    // The term may have ended meanwhile, and its lease with it.
+    // The term and its lease may have ended in the meantime.
     if (!live.ok || this.#lease !== lease) return live
     const { entries } = live
     this.leader = parseLeader(entries.get(LEADER))
@@ -168,7 +169,7 @@ export class Election {
 
   async #follow(lease: string): Promise<SharedResult> {
     const { replica, leader, head } = this
-    // Also where the answer to the campaign was lost.
+    // This also covers a successful campaign whose response was lost.
     if (leader?.lease === lease) return this.#takeOver(lease)
     if (leader === undefined || !replica.trusts(head)) {
       this.#isInformed = false
@@ -187,7 +188,7 @@ export class Election {
     return DONE
   }
 
-  /** A fitter instance gets a head start, but is not waited for. */
+  /** Reports whether to campaign now. A better suited instance gets a head start, but only for a limited time. */
   #mayCampaign(): boolean {
     const { observer, leaseMs } = this.#parts.settings
     if (observer || roundOf(this.#parts.state()).stopping) return false
@@ -245,14 +246,14 @@ export class Election {
     }
     this.replica.reach(term.count)
     this.#catchUp(term)
-    // Whoever has joined learns the time from the next head.
+    // A new instance needs a new head record to learn the shared time.
     if (hasJoined) void term.permit()
     else term.keepUp()
     await this.#giveWay(term)
     return DONE
   }
 
-  /** This leader took over an etcd that was restored, and only another instance can know that. */
+  /** Handles a takeover of an etcd that was restored from a backup, which only another instance can detect. */
   #catchUp(term: Term): void {
     const witness = this.roster.others().find(({ ahead = 0 }) => ahead > term.count)
     if (witness === undefined) return
@@ -261,7 +262,9 @@ export class Election {
     if (metaOf(this.#parts.state()).forcedDryRun === undefined) this.#feed({ doubt })
   }
 
-  /** A leader that cannot do its work hands over, once the others have had time to run into the same problem. */
+  /**
+   * Steps down if this leader cannot do its work, after giving the other instances time to run into the same problem.
+   */
   async #giveWay(term: Term): Promise<void> {
     const { intervalMs, deviceCheckMs } = this.#parts.state().policy
     const own = this.roster.own()
@@ -273,7 +276,7 @@ export class Election {
     if ((await term.permit()).ok) this.#stepDown(`It ${problem}, unlike ${fitter.name}.`)
   }
 
-  /** A lease that ends without any sign of trouble has passed while this machine stood still, clocks and all. */
+  /** Handles a lost lease. If there was no sign of trouble before, this machine was frozen, including its clocks. */
   #lose(sentence: string): void {
     const stoodStill = this.trouble === undefined
     this.#stepDown(sentence)
@@ -309,7 +312,7 @@ export class Election {
     if (more.rows !== undefined) this.#parts.onChange('rows')
   }
 
-  /** A decision goes through all hosts, so none is made for a tick that has brought nothing new. */
+  /** Feeds the core only if something has changed, because each decision iterates over all hosts. */
   #feedChanges(): void {
     const fed = roundOf(this.#parts.state()).pair
     if (fed?.refusal !== this.refusal() || !isSame(fed?.vantages ?? {}, this.roster.vantages())) this.#feed()

@@ -14,7 +14,7 @@ import { Election } from './election.ts'
 import { type PairParts, tickMsOf } from './parts.ts'
 import type { Term } from './term.ts'
 
-/** One of several instances, as its engine and its faces see it. */
+/** Exposes the leader election of one instance to the engine and the user interfaces. */
 export class Pair implements Leadership, PairFace {
   readonly #parts: PairParts
   readonly #election: Election
@@ -30,10 +30,10 @@ export class Pair implements Leadership, PairFace {
     return this.#election.term
   }
 
-  /** Every instance starts as a follower. `storeLost`: why its own rows are incomplete. */
+  /** Starts the instance as a follower. `storeLost` is the reason why its local rows are incomplete, if they are. */
   start(storeLost: string | undefined): void {
     this.#election.begin(storeLost)
-    // Apart, so that an etcd that does not answer holds up neither the end of a term nor an ON.
+    // The loops run separately, so that an unresponsive etcd delays neither the end of a term nor an ON.
     this.#running = Promise.all([this.#repeat(() => this.#election.tick()), this.#repeat(() => this.#watch())])
   }
 
@@ -51,7 +51,7 @@ export class Pair implements Leadership, PairFace {
     const decision = decidePaired(state, input, now, slice)
     const { term } = this
     if (term === undefined) return decision
-    // What has just come from etcd need not go back.
+    // Rows that were just adopted from etcd do not need to be written back.
     const adopted =
       input.kind === 'pair' ? new Set<unknown>(input.rows?.flatMap<unknown>(({ value }) => value ?? [])) : undefined
     for (const change of decision.changes) {
@@ -101,7 +101,7 @@ export class Pair implements Leadership, PairFace {
     }
   }
 
-  /** An ON does not depend on etcd. It is held back only if etcd says in good time that the term is over. */
+  /** Permits an ON even without etcd. It is only refused if etcd reports promptly that the term is over. */
   async #permitOn(): Promise<Permit> {
     const { clock, settings } = this.#parts
     const { term } = this
@@ -149,7 +149,7 @@ export class Pair implements Leadership, PairFace {
     this.#observe('WatchdogPairMismatch', '', roster.mismatch())
   }
 
-  /** `sentence`: why the alert holds; undefined where it does not. */
+  /** Raises an alert with `sentence` as its text, or resolves it if `sentence` is undefined. */
   #observe(name: ObservedName, subject: string, sentence: string | undefined): void {
     const { alerts, policy } = this.#parts.state()
     const row = alerts[`${name}/${subject}`]

@@ -13,13 +13,13 @@ export type PairSettings = VantagePolicy & {
   readonly leaseMs: number
 }
 
-/** How far this instance has followed etcd. It outlasts a restart. */
+/** This instance's replication position, which survives a restart. */
 export type Position = { readonly count: number; readonly anchor: Anchor }
 
-/** The silences: every instance needs them, but they are not part of the core's state. */
+/** The rows that every instance needs but that are not part of the core's state, namely the silences. */
 export interface SideRows {
   owns(path: string): boolean
-  /** Undefined where they cannot be read now. */
+  /** Returns the rows, or undefined if they cannot be read. */
   read(): Rows | undefined
   replace(rows: Rows): void
 }
@@ -35,14 +35,14 @@ export type PairParts = {
   readonly troubleWith: RowCheck
   readonly sideRows: SideRows
   readonly position: { load(): Position | undefined; save(position: Position): void }
-  /** `settings`: a digest of each part of the configuration in force. */
+  /** Describes this instance. `settings` holds a digest of each section of the current configuration. */
   readonly about: () => { version: string; url?: string; settings: Readonly<Record<string, string>> }
   readonly measure: (host: string) => Omit<Sighting, 'verdict'>
-  /** After the role has changed, and after the leader's rows were adopted. */
+  /** Called after the role has changed, and after the leader's rows were adopted. */
   readonly onChange: (what: 'role' | 'rows') => void
 }
 
-/** etcd is asked this often: every second with the default lease. */
+/** Returns the interval for polling etcd, which is one second with the default lease. */
 export function tickMsOf({ leaseMs }: PairSettings): number {
   return Math.ceil(leaseMs / 15)
 }

@@ -5,19 +5,24 @@ import type { Change } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { PairParts, Position } from './parts.ts'
 
-/** Far more transactions than any instance can have seen and this one not. */
+/**
+ * After a restore, the transaction counter jumps by this amount, which is far more than any other instance can be
+ * ahead.
+ */
 const AFTER_RESTORE = 1_000_000
 
-/** What a new leader starts from. Without `rows` it keeps its own, and fills etcd with them. */
+/**
+ * The starting state of a new leader. If `rows` is undefined, the leader keeps its own rows and writes them to etcd.
+ */
 export type Inheritance = Position & { readonly rows?: readonly Change[]; readonly doubt?: string }
 
-/** This instance's copy of the leader's rows: how far it goes, and what time it is by the leader's clock. */
+/** Tracks this instance's copy of the leader's rows: its replication position and its offset to the leader's clock. */
 export class Replica {
   readonly #parts: PairParts
   #count: number
   #anchor: Anchor | undefined
   #savedCount: number
-  /** The rows as they were last adopted; missing where the local ones may differ from them. */
+  /** The rows that were last adopted. Undefined if the local rows may differ from them. */
   #adopted: { readonly entries: Entries; readonly rowsAt: number } | undefined
   #lastRead: { readonly count: number; readonly askedAt: At } | undefined
 
@@ -33,17 +38,17 @@ export class Replica {
     return this.#anchor
   }
 
-  /** How far this instance has come, where etcd is behind that. */
+  /** Returns the local transaction count if it is ahead of etcd, and otherwise undefined. */
   ahead(head: Head | undefined): number | undefined {
     return (head?.count ?? 0) < this.#count ? this.#count : undefined
   }
 
-  /** Whether the rows that go with this head are whole, and not older than the local ones. */
+  /** Reports whether the rows that belong to this head are complete and not older than the local ones. */
   trusts(head: Head | undefined): head is Head {
     return head?.whole === true && head.count >= this.#count
   }
 
-  /** Takes the time from a head that a follower asked for at `askedAt`. */
+  /** Synchronizes the shared time with a head record that this follower requested at `askedAt`. */
   hear(head: Head | undefined, askedAt: At): void {
     const now = this.#parts.clock.now()
     const last = this.#lastRead
@@ -51,7 +56,7 @@ export class Replica {
     if (!this.trusts(head)) return
     const sinceMs = last === undefined || last.count === head.count ? undefined : now.monoMs - last.askedAt.monoMs
     const { leaseMs } = this.#parts.settings
-    // Its transaction may have been on its way for a while before it could be read.
+    // The head's transaction may have been in flight for a while before it became readable.
     const maxAgeMs = sinceMs === undefined || sinceMs > leaseMs ? undefined : sinceMs + leaseMs / 3
     const anchor = anchored(this.#anchor, head, now, maxAgeMs)
     if (anchor !== this.#anchor) this.#adopted = undefined
@@ -62,12 +67,12 @@ export class Replica {
     return this.#adopted?.rowsAt === head.rowsAt
   }
 
-  /** The local rows have been written to, so all of them are replaced at the next chance. */
+  /** Marks the local rows as modified, so that the next adoption replaces all of them. */
   discard(): void {
     this.#adopted = undefined
   }
 
-  /** Replaces the side rows, and answers the changes that replace those of the core. */
+  /** Replaces the side rows, and returns the changes that replace the core's rows. */
   adopt(entries: Entries, head: Head): { readonly changes: readonly Change[]; readonly unreadable: readonly string[] } {
     const { clock, state, troubleWith, sideRows } = this.#parts
     const now = clock.now()
@@ -82,7 +87,10 @@ export class Replica {
     return adoptRows(state(), entries, before ?? new Map(), decode, troubleWith)
   }
 
-  /** `storeLost`: why the local rows are incomplete, which matters only if etcd has no better ones. */
+  /**
+   * Computes the starting state of a new leader. `storeLost` says why the local rows are incomplete, which only matters
+   * if etcd has no better ones.
+   */
   inherit(entries: Entries, storeLost: string | undefined): Inheritance {
     const now = this.#parts.clock.now()
     const head = parseHead(entries.get(HEAD))
@@ -106,7 +114,7 @@ export class Replica {
     return { anchor, count: Math.max(this.#count, foundCount) + AFTER_RESTORE, doubt }
   }
 
-  /** The local rows are at least those of this transaction. */
+  /** Records that the local rows include this transaction. */
   reach(count: number): void {
     this.#count = Math.max(this.#count, count)
     if (this.#count === this.#savedCount || this.#anchor === undefined) return

@@ -14,7 +14,7 @@ import { type At, elapsedMs } from '../../core/time.ts'
 import type { InstanceStatus, SharedResult } from '../../ports/pair.ts'
 import { type PairParts, tickMsOf } from './parts.ts'
 
-/** For containers that get a new name at each start. */
+/** The number of remembered instances is limited, because containers may get a new name at each start. */
 const MAX_KNOWN = 32
 
 type Other = {
@@ -26,14 +26,14 @@ type Other = {
   readonly sightings: Sightings
 }
 
-/** Who else runs and what they see, and what this instance says of itself. */
+/** Tracks the other instances and their observations, and publishes this instance's own records. */
 export class Roster {
-  /** The highest transaction that this instance has seen, where etcd is behind that. */
+  /** The highest transaction count that this instance has seen, if etcd is behind it. */
   ahead: number | undefined
   readonly #parts: PairParts
-  /** By lease. An instance that was restarted is there twice until its former lease expires. */
+  /** The running instances, keyed by lease. A restarted instance appears twice until its old lease expires. */
   #present = new Map<string, Other>()
-  /** By name: the newest of each, also of those that have gone. */
+  /** The newest record of each instance, keyed by name, including instances that have left. */
   readonly #known = new Map<string, Other>()
   #report:
     | { readonly round: number; readonly graceFrom: At; readonly text: string; readonly hosts: Sightings }
@@ -55,7 +55,7 @@ export class Roster {
     return [...this.#known.values()].map(({ member }) => member).filter(({ name }) => names.has(name))
   }
 
-  /** Answers whether somebody has joined. */
+  /** Updates the roster from etcd. Returns true if an instance has joined. */
   take(entries: Entries, ownLease: string | undefined): boolean {
     const now = this.#parts.clock.now()
     const before = this.#present
@@ -78,7 +78,7 @@ export class Roster {
     return [...this.#present.keys()].some((lease) => !before.has(lease))
   }
 
-  /** Writes this instance's records where they differ from `entries`: once a round, as a rule. */
+  /** Writes this instance's records if they differ from `entries`, which is usually once per round. */
   async publish(entries: Entries, lease: string): Promise<SharedResult> {
     const records = [
       [`${MEMBERS}${lease}`, JSON.stringify(this.own())],
@@ -88,7 +88,10 @@ export class Roster {
     return put.length === 0 ? { ok: true } : this.#parts.store.write({ expect: {}, put, lease })
   }
 
-  /** A report counts for two of its sender's rounds, on this instance's clock. */
+  /**
+   * Returns the fresh observations of the other instances. A report is valid for two of its sender's rounds, measured
+   * on the local clock.
+   */
   vantages(): PairNow['vantages'] {
     const { clock, settings } = this.#parts
     const fresh = [...this.#known].filter(
@@ -111,7 +114,10 @@ export class Roster {
     return mismatchOf(this.own(), isSettled ? present.map(({ member }) => member) : this.others())
   }
 
-  /** `isCurrent`: etcd can be read, so that what is known of the others still holds. */
+  /**
+   * Returns the status of all instances. `isCurrent` means that etcd is readable, so the data about the others is up to
+   * date.
+   */
   instances(role: Role, leader: string | undefined, isCurrent: boolean): InstanceStatus[] {
     const own = this.own()
     const vantages = this.vantages()

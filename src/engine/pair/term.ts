@@ -6,30 +6,30 @@ import type { Permit } from '../../ports/pair.ts'
 import type { PairParts } from './parts.ts'
 
 export type TermStart = {
-  /** All that etcd held once the key was won. */
+  /** The contents of etcd right after the election was won. */
   readonly entries: Entries
   readonly anchor: Anchor
-  /** The first transaction counts on from here. */
+  /** The transaction count from which the term continues. */
   readonly count: number
-  /** False where etcd is to be filled from this instance's rows. */
+  /** False if etcd must be filled from this instance's rows. */
   readonly whole: boolean
   readonly onLost: (sentence: string) => void
-  /** `trouble` has changed. */
+  /** Called when `trouble` changes. */
   readonly onTrouble: () => void
 }
 
 /**
- * One unbroken time as the leader: copies rows to etcd, one transaction at a time. Each requires that the leader's key is
- * still this term's, and that the head is the one last seen, so that a transaction that was given up cannot land after a
- * later one.
+ * One uninterrupted term as leader. It replicates rows to etcd, one transaction at a time. Each transaction requires
+ * that the leader key still belongs to this term and that the head is unchanged, so an abandoned transaction cannot be
+ * applied after a later one.
  */
 export class Term {
   readonly anchor: Anchor
-  /** The text of the leader's key. */
+  /** The value of the leader key. */
   readonly key: string | undefined
-  /** Of the last transaction that etcd has confirmed. */
+  /** The count of the last transaction that etcd confirmed. */
   count: number
-  /** Why the last transaction failed. */
+  /** The reason why the last transaction failed. */
   trouble: string | undefined
   tookMs: number | undefined
   readonly sinceMs: number
@@ -65,24 +65,27 @@ export class Term {
     return this.#waiting.size
   }
 
-  /** Queues a row; undefined removes it. */
+  /** Queues a row for replication. An undefined row is deleted. */
   put(path: string, row: unknown): void {
     this.#waiting.set(path, row === undefined ? undefined : encodeRow(row, this.anchor, this.#parts.clock.now()))
   }
 
-  /** Counts on from above what another instance has seen, so that it follows again. */
+  /** Advances the transaction count past what another instance has seen, so that it follows this leader again. */
   skipTo(count: number): void {
     this.#tried = Math.max(this.#tried, count)
   }
 
-  /** Copies what waits. Once a lease it writes anyway: followers read the time from the head, and a full etcd shows. */
+  /**
+   * Replicates the queued rows. It also writes at least once per lease, because followers read the time from the head,
+   * and because that reveals a full etcd.
+   */
   keepUp(): void {
     this.#queueSideRows()
     const isDue = this.#parts.clock.now().monoMs - this.#writtenMs >= this.#parts.settings.leaseMs
     if (!this.#isCopying && (isDue || this.uncopied > 0 || this.trouble !== undefined)) void this.permit()
   }
 
-  /** Answers after a transaction that began after this call, and left nothing uncopied of what was queued before it. */
+  /** Resolves after a transaction that started after this call and replicated everything that was queued before it. */
   permit(): Promise<Permit> {
     if (this.#ended !== undefined) return Promise.resolve(this.#ended)
     this.#queueSideRows()
@@ -164,7 +167,8 @@ export class Term {
     const count = parseHead(found.get(HEAD))?.count ?? 0
     if (found.get(LEADER) !== this.key) return this.#lose('Its lease has expired.')
     if (count <= this.count) return this.#lose('etcd has lost changes that it had confirmed.')
-    // A transaction whose answer was lost has landed. Its rows still wait, and are written again.
+    // An earlier transaction was applied although its response was lost. Its rows are still queued and will be written
+    // again.
     this.#head = found.get(HEAD)
     this.count = count
   }

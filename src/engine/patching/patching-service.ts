@@ -28,7 +28,7 @@ export type PatchingParts = RunLogParts & {
   readonly ownAddresses: () => readonly string[]
 }
 
-/** `own`: the snapshots that patching has left on it, oldest first. */
+/** A guest with its cluster. `own` lists the snapshots that patching has left on it, oldest first. */
 type Found = {
   readonly cluster: string
   readonly guest: GuestModel
@@ -38,7 +38,10 @@ type Found = {
 
 const refuse = (sentence: string): Failure => ({ ok: false, sentence })
 
-/** Ansible's way to Proxmox: with the watchdog's token, endpoints and pinned certificates, and under its guards. */
+/**
+ * Gives Ansible access to Proxmox through the watchdog's token, endpoints and pinned certificates, subject to its
+ * guards.
+ */
 export class PatchingService implements Patching {
   readonly log: RunLog
   readonly #parts: PatchingParts
@@ -49,7 +52,7 @@ export class PatchingService implements Patching {
     this.log = new RunLog(parts)
   }
 
-  /** Looks now: a guest may just have been tagged, or started after a rollback. */
+  /** Returns the inventory from a fresh poll, because a guest may just have been tagged or started after a rollback. */
   async inventory(): ReturnType<Patching['inventory']> {
     await Promise.all(this.#parts.watches().map((watch) => watch.refresh(['resources'])))
     const models = this.#parts.watches().map((watch) => this.#modelOf(watch))
@@ -91,7 +94,7 @@ export class PatchingService implements Patching {
     return judgeCluster(watch.views(), this.#parts.clock.now(), watch.pollMs)
   }
 
-  /** Looks now: the guest may have migrated, or been locked, since the inventory was read. */
+  /** Finds a guest with a fresh poll, because it may have been migrated or locked since the inventory was read. */
   async #find({ cluster, vmid }: GuestRequest): Promise<Result<Found>> {
     const matches = []
     for (const watch of this.#parts.watches()) {
@@ -121,7 +124,7 @@ export class PatchingService implements Patching {
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
     const taken = await this.#change(found, { do: 'take-snapshot', snapshot, description: SNAPSHOT_DESCRIPTION })
     if (taken.outcome === 'done') {
-      // Failed runs must not pile snapshots up. The oldest stays: it is from before the first of them.
+      // Failed runs must not accumulate snapshots. The oldest is kept, because it predates the first failed run.
       await this.#remove(found, own.slice(1))
       const older = own.length === 0 ? '' : ` Snapshot ${own[0]} is from before the first failed run.`
       return {
@@ -133,7 +136,8 @@ export class PatchingService implements Patching {
         runsWatchdog: isSelf,
       }
     }
-    // A backup stands in only where snapshots are impossible. Any other failure may be a full or failing storage.
+    // A backup is only a substitute if snapshots are impossible. Any other failure may indicate a full or failing
+    // storage.
     const isImpossible =
       taken.code === 'task-failed'
         ? taken.sentence.includes('snapshot feature is not available')

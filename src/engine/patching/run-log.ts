@@ -9,7 +9,7 @@ import type { PatchRuns } from '../../ports/patching.ts'
 
 export const MAX_PATCH_RUNS = 10
 export const MAX_PATCHED_GUESTS = 1_000
-/** Longer than any one task of the playbooks may take. */
+/** A run times out after this long without a report, which is longer than any single playbook task may take. */
 export const MAX_QUIET_MS = 3 * 3_600_000
 
 export type RunLogParts = {
@@ -18,7 +18,7 @@ export type RunLogParts = {
   readonly feed: (input: Input) => void
 }
 
-/** The last runs of Ansible. Each ends with one summary, also where Ansible never reports its end. */
+/** Records the recent Ansible runs. Each run ends with exactly one summary, even if Ansible never reports its end. */
 export class RunLog {
   readonly #parts: RunLogParts
   #runs: PatchRuns
@@ -47,9 +47,9 @@ export class RunLog {
     const runs = before === undefined ? [run, ...this.#runs] : this.#runs.map((each) => (each === before ? run : each))
     this.#runs = runs.slice(0, MAX_PATCH_RUNS)
     const sentence = summaryOf(run)
-    // The summary is committed first: a crash in between repeats it, and never loses it.
+    // The summary is committed first, so a crash between the two writes repeats it rather than losing it.
     if (run.state !== 'running') feed({ kind: 'noted', code: `patching-${run.state}`, sentence })
-    // On a disk that cannot be written, which has an alert of its own, the run is still followed in memory.
+    // If the write fails, the run is still tracked in memory. A separate alert reports the disk failure.
     store.transact((rows) => {
       rows.keep('patching', run.id, run)
       for (const { id } of runs.slice(MAX_PATCH_RUNS)) rows.forget('patching', id)

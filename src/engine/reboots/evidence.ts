@@ -5,28 +5,28 @@ import type { JournalTails, NodeKey, SeenNode } from '../../ports/journal-tails.
 import type { RebootWatchParts } from './parts.ts'
 import type { Boots } from './read-boots.ts'
 
-/** A boot that has begun, and what is known of the one before. */
+/** A newly detected boot, with the available data about the previous one. */
 export type Begun = NodeKey & {
   readonly host?: string
   readonly bootId?: string
   readonly bootedMs: number
   readonly kernel?: string
-  /** As it was last seen in the boot before; missing where it was never seen. */
+  /** The last observation from the previous boot. Undefined if the node was never observed before. */
   readonly before?: SeenNode
-  /** Other nodes of its cluster. */
+  /** The other nodes of the cluster. */
   readonly peers: readonly string[]
 }
 
-/** One reboot, ready to be judged. */
+/** The evidence for one reboot, ready to be classified. */
 export type Case = {
   readonly evidence: RebootEvidence
-  /** When the boot after it began. */
+  /** The start time of the following boot. */
   readonly atMs: number
   readonly lastLifeMs?: number
   readonly bootId?: string
 }
 
-/** How long a quiet journal may have logged nothing before the end of its boot. */
+/** The longest time that a quiet journal may log nothing before its boot ends. */
 const QUIET_MS = 2 * 3_600_000
 const SLACK_MS = 30_000
 const UNKNOWN_GAP_MS = 900_000
@@ -34,8 +34,8 @@ const NETCONSOLE_BEFORE_MS = 60_000
 const NETCONSOLE_AFTER_MS = 2_000
 
 /**
- * Everything that can show why the node rebooted since it was last seen: one case for each reboot, the newest last. Times
- * in a journal are the node's: they are counted from its first line, which is as old as the uptime says.
+ * Collects the evidence for each reboot since the node was last seen, oldest first. Journal timestamps use the node's
+ * clock, so they are measured relative to the first line of the current boot, whose time follows from the uptime.
  */
 export function casesOf(parts: RebootWatchParts, begun: Begun, boots: Boots | undefined): readonly Case[] {
   const { before, bootedMs } = begun
@@ -76,7 +76,10 @@ type Reboot = {
   readonly next: readonly string[]
 }
 
-/** `first`: the end of the boot in which it was last seen. `last`: the start of the one that runs. */
+/**
+ * Builds the evidence for one reboot. `first` means that it ended the boot in which the node was last seen, and `last`
+ * that it started the current boot.
+ */
 function caseOf(
   parts: RebootWatchParts,
   begun: Begun,
@@ -85,7 +88,8 @@ function caseOf(
 ): Case {
   const { node, before, kernel, bootId } = begun
   const seenMs = first ? before?.seenMs : undefined
-  // What ended long before it was last seen is the end of another boot: the one in between is not in the journal.
+  // A journal that ends long before the node was last seen belongs to an older boot. The boot in between is missing
+  // from the journal.
   const isOther = endMs !== undefined && seenMs !== undefined && endMs < seenMs - QUIET_MS
   const previous: BootRecord | undefined = isOther || lines.length === 0 ? undefined : { lines, endMissing: false }
   const lives = [seenMs, isOther ? undefined : endMs].filter((ms) => ms !== undefined)
@@ -128,7 +132,7 @@ function seenByOthers(parts: RebootWatchParts, begun: Begun, window: RebootWindo
   }
 }
 
-/** `Linux 6.14.8-2-pve #1 SMP ...` as the API reports it. */
+/** Matches the release in a kernel string from the API, such as `Linux 6.14.8-2-pve #1 SMP ...`. */
 const RELEASE = /\d+\.\d+\.\S+/
 
 function releases(before: string | undefined, after: string | undefined): Corroboration['kernels'] {
@@ -137,13 +141,16 @@ function releases(before: string | undefined, after: string | undefined): Corrob
   return was === undefined || is === undefined ? undefined : { before: was, after: is }
 }
 
-/** The manager acts a minute or two after a node is gone. */
+/** The HA manager acts a minute or two after a node disappears. */
 const PEER_AFTER_MS = 600_000
-/** A journal that is quiet may be this much older than we think. */
+/** The last line of a quiet journal may be this much older than assumed. */
 const PEER_SLACK_MS = 600_000
 const MAX_PEER_LINES = 20
 
-/** What the HA managers of the other nodes said of it in these minutes, by our copies of their journals. */
+/**
+ * Returns the lines that the HA managers of other nodes logged about this node in the window, from the local copies of
+ * their journals.
+ */
 function peerLines(
   tails: JournalTails,
   { cluster, node, peers }: NodeKey & { readonly peers: readonly string[] },

@@ -4,10 +4,13 @@ import type { Clock } from '../../ports/clock.ts'
 import type { NodeKey } from '../../ports/journal-tails.ts'
 import type { RebootReporting } from './parts.ts'
 
-/** From a warning until the reset at the latest: a lost lock leads to it within some 80 s. */
+/** The longest time from a warning to the reset. A lost lock leads to a reset within about 80 s. */
 const OVER_MS = 150_000
 
-/** What a living node's journal said that is about to happen, reported once as it begins and once as it is over. */
+/**
+ * Detects imminent fencing and clean shutdowns in a running node's journal. Each condition is reported once when it
+ * starts and once when it ends.
+ */
 export class FenceSigns {
   readonly #node: NodeKey
   readonly #clock: Clock
@@ -29,7 +32,10 @@ export class FenceSigns {
     this.#reporting.fence(this.#node, this.#host(), false, `${this.#node.node}: no sign of fencing so far.`)
   }
 
-  /** `lrmHolds`: whether its LRM holds a watchdog, as far as that is known. */
+  /**
+   * Processes the signs from new journal lines. `lrmHolds` says whether the node's LRM holds a watchdog, if that is
+   * known.
+   */
   take({ fence, fenceOver, muxRestarted, stop }: LiveSigns, lrmHolds?: boolean): void {
     if (muxRestarted === true) this.#isCertain = false
     if (fence !== undefined && !(fence.ofActiveLrm === true && lrmHolds === false)) this.#begin(fence)
@@ -39,34 +45,36 @@ export class FenceSigns {
     this.#reporting.cleanStop(this.#node, this.#host(), stop.kind, this.#clock.now())
   }
 
-  /** Its peers heard its goodbye: a stop that its own journal may have had no time to report. */
+  /**
+   * Records that the peers saw the node leave cleanly. Its own journal may not have had time to report the shutdown.
+   */
   left(): void {
     if (this.#reporting.stopOver === undefined || this.#stop !== undefined) return
     this.#stop = 'left'
     this.#reporting.cleanStop(this.#node, this.#host(), 'shut-down', this.#clock.now(), true)
   }
 
-  /** It is a member again. */
+  /** Records that the node has rejoined the cluster. */
   joined(): void {
     if (this.#stop !== 'left') return
     this.#stop = undefined
     this.#reporting.stopOver?.(this.#node, this.#host())
   }
 
-  /** What is due by the clock alone. */
+  /** Clears the fencing warning once it has timed out. */
   tick(): void {
     if (this.#since === undefined || elapsedMs(this.#since, this.#clock.now()) <= OVER_MS) return
     this.#end(`${this.#node.node}: its watchdog did not reset it.`)
   }
 
-  /** It has rebooted: what was about to happen has happened. */
+  /** Records that the node has rebooted, which ends any pending warning. */
   began(): void {
     this.#stop = undefined
     this.#end(`${this.#node.node} was reset.`)
   }
 
   #begin({ sentence, isCertain }: FenceSign): void {
-    // What HA says after it is too late ends nothing, and begins nothing either.
+    // Once fencing is certain, later HA messages do not change the warning.
     if (this.#isCertain && isCertain !== true) return
     this.#isCertain = isCertain === true
     this.#since = this.#clock.now()

@@ -6,22 +6,25 @@ import { type Begun, casesOf } from './evidence.ts'
 import type { RebootWatchParts } from './parts.ts'
 import { type Boots, readBoots } from './read-boots.ts'
 
-/** A node that has just booted serves its API before all of it works. */
+/** The retry delay. A node that has just booted serves its API before all of it works. */
 const RETRY_MS = 15_000
 const UNKNOWN_GAP_S = 900
 
 export type Inquiry = {
-  /** Asked again before each try: in the meantime more may be known. */
+  /** Returns the boot data. It is called before each attempt, because more may be known by then. */
   readonly begun: () => Begun
-  /** Undefined where journals may not be read. */
+  /** Undefined if reading journals is not allowed. */
   readonly watch: ClusterWatch | undefined
-  /** The difference of the node's clock to ours. */
+  /** The offset of the node's clock from the watchdog's clock. */
   readonly skewS: number
-  /** How long it is tried to read the journal. */
+  /** How long to keep retrying the journal. */
   readonly patienceMs: number
 }
 
-/** Why it rebooted, oldest first; without a journal by what else is known. Undefined where `signal` aborts. */
+/**
+ * Determines the cause of each reboot, oldest first. Without a journal it uses the other evidence. Returns undefined if
+ * `signal` aborts.
+ */
 export async function inquire(
   parts: RebootWatchParts,
   inquiry: Inquiry,

@@ -10,30 +10,33 @@ export type FollowerParts = {
   readonly watch: ClusterWatch
   readonly tails: JournalTails
   readonly followMs: number
-  /** Where it was read up to before a restart of the watchdog. */
+  /** The journal position that was reached before the watchdog restarted. */
   readonly cursor?: string
-  /** Whether the node answers: one that does not would only hold a connection. */
+  /** Reports whether the node is responding. Polling an unresponsive node would only tie up a connection. */
   readonly answers: () => boolean
-  /** Up to where, and of which boot. */
+  /** Called with the new cursor and the boot that it belongs to. */
   readonly followed: (cursor: string, bootId: string | undefined) => void
-  /** Lines of the last minute, none or some, at each look: they say what is about to happen. */
+  /** Called after each poll with the lines of the last minute, if any. They reveal imminent fencing or shutdowns. */
   readonly live: (lines: readonly string[]) => void
-  /** Every line after the cursor, however old. The first read has no cursor, and its lines are history. */
+  /**
+   * Called with every line after the cursor, however old. The first read has no cursor, so its lines are skipped as
+   * history.
+   */
   readonly newLines?: (lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
 }
 
-/** At the first look, and when there is more: the end counts. */
+/** The number of most recent lines to read when there is no cursor. */
 const FIRST_LINES = 300
 const MAX_BYTES = 512 * 1024
-/** Without the privilege: it may be given some day. */
+/** The retry delay if the privilege is missing, since it may be granted later. */
 const REFUSED_MS = 600_000
-/** What was said longer ago than this is no news. */
+/** Lines older than this are not treated as current. */
 const LIVE_MS = 60_000
-/** A cursor that is refused so often points to nothing any more. */
+/** After this many rejections, the cursor is assumed to be invalid. */
 const MAX_FAILURES = 3
 
-/** Reads what is new in one node's journal, again and again, and keeps the end of it off the node. */
+/** Polls one node's journal for new lines and keeps a copy of its tail off the node. */
 export class JournalFollower {
   readonly #node: NodeKey
   readonly #parts: FollowerParts
@@ -67,7 +70,7 @@ export class JournalFollower {
     }
   }
 
-  /** Answers when to look again. */
+  /** Polls the journal once and returns the delay until the next poll. */
   async #look(): Promise<number> {
     const { watch, followMs } = this.#parts
     const query: JournalQuery =
@@ -101,11 +104,12 @@ export class JournalFollower {
     const newest = boots.at(-1) ?? []
     if (this.#cursor !== undefined) this.#parts.newLines?.(boots.flat())
     const boot = part.bootId ?? (boots.length === 1 ? bootOf(this.#cursor) : undefined)
-    // Of a boot that is over the disk has all that there is to read: what we kept of it is what the disk may not have.
+    // Only the newest boot is copied. For a finished boot, the API only returns lines that are safe on the node's disk
+    // anyway.
     if (boot !== undefined && newest.length > 0) tails.add(this.#node, boot, newest)
     const now = clock.now()
     const isLive = this.#readAt !== undefined && now.monoMs - this.#readAt.monoMs <= LIVE_MS
-    // What a boot says at its start is about itself, and is judged by its own clues all the same.
+    // The first lines of a new boot describe that boot, so they are evaluated like any others.
     if (isLive) live(newest)
     this.#readAt = now
     const cursor = part.endCursor ?? part.startCursor
@@ -119,7 +123,7 @@ function isAboutTheQuery(code: string): boolean {
   return code === 'rejected' || code === 'server-error' || code === 'not-found'
 }
 
-/** The boot that a cursor points into: `s=...;i=...;b=571e...;m=...`. */
+/** Extracts the boot ID from a cursor of the form `s=...;i=...;b=571e...;m=...`. */
 function bootOf(cursor: string | undefined): string | undefined {
   return /(?:^|;)b=([0-9a-f]+)(?:;|$)/.exec(cursor ?? '')?.[1]
 }

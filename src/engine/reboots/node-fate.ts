@@ -11,18 +11,18 @@ import { inquire } from './inquiry.ts'
 import { JournalFollower } from './journal-follower.ts'
 import { FOLLOW_MS, type RebootWatchParts, type WatchedCluster } from './parts.ts'
 
-/** A node that has not answered for this long is away: its journal cannot be asked for. */
+/** A node that has not responded for this long counts as unreachable, and its journal is not polled. */
 const AWAY_MS = 60_000
-/** How long the journal of a node that is back is waited for. */
+/** How long to keep retrying the journal of a node that has come back. */
 const PATIENCE_MS = 600_000
 
-/** A boot that began since the node was last seen, until it is written down why. */
+/** A newly detected boot whose cause has not been recorded yet. */
 type Beginning = { readonly seen: SeenNode; readonly peers: readonly string[] }
 
-/** Members of the cluster, by their numbers. */
+/** Receives the corosync node IDs of the members that left and joined. */
 export type Moved = (left: readonly number[], joined: readonly number[]) => void
 
-/** One node: what was seen of it, whether it rebooted, and why. */
+/** Tracks one node, detects its reboots and determines their cause. */
 export class NodeFate {
   readonly key: NodeKey
   readonly #cluster: WatchedCluster
@@ -30,10 +30,10 @@ export class NodeFate {
   readonly #closing = new AbortController()
   readonly #fence: FenceSigns
   readonly #follower: JournalFollower
-  /** Called with members that its corosync saw leave and join, by their numbers. */
+  /** Called with the IDs of the members that this node's corosync saw leave and join. */
   readonly #moved: Moved
   #leaving: readonly number[] = []
-  /** As it was last seen in a boot whose start is written down. */
+  /** The last observation from a boot whose cause has been recorded. */
   #seen: SeenNode | undefined
   #seenAt: At | undefined
   #skewS = 0
@@ -68,7 +68,7 @@ export class NodeFate {
     return this.#cluster.hostOf(this.key.node)
   }
 
-  /** Whether it was heard of lately. */
+  /** True if the node has responded recently. */
   get answers(): boolean {
     return this.#seenAt !== undefined && elapsedMs(this.#seenAt, this.#parts.clock.now()) <= AWAY_MS
   }
@@ -86,7 +86,7 @@ export class NodeFate {
     await Promise.all([this.#follower.close(), this.#inquiring, this.#asked])
   }
 
-  /** After each change of the views. */
+  /** Checks for a reboot. Call it after each change of the views. */
   look(views: ClusterViews): void {
     const own = views.views[this.key.node]?.own
     const seen = sightOf(this.key, views.views[this.key.node])
@@ -108,7 +108,7 @@ export class NodeFate {
     })
   }
 
-  /** Its peers saw it leave with a goodbye, or join. */
+  /** Records that the peers saw this node leave the cluster cleanly. */
   left(): void {
     this.#fence.left()
   }
@@ -117,12 +117,15 @@ export class NodeFate {
     this.#fence.joined()
   }
 
-  /** What is due by the clock alone. */
+  /** Expires warnings that have timed out. */
   tick(): void {
     this.#fence.tick()
   }
 
-  /** Looks into the newest reboot where that was not done: of a node that was never seen before, nothing is reported. */
+  /**
+   * Analyzes the most recent reboot if that has not been done yet. This is needed for a node that was never seen
+   * before, and reports no event.
+   */
   know(): Promise<void> {
     if (this.#inquiring !== undefined) return this.#inquiring
     const seen = this.#seen
@@ -164,13 +167,17 @@ export class NodeFate {
 
   #followed(cursor: string, bootId: string | undefined): void {
     const seen = this.#seen
-    // Of a boot whose start is not written down: a restart of the watchdog has to find the end of the one before.
+    // The cursor does not advance into a boot whose cause is not recorded yet, because a restarted watchdog must still
+    // find the end of the previous boot.
     if (seen === undefined || (bootId !== undefined && seen.bootId !== undefined && bootId !== seen.bootId)) return
     if (this.#beginning !== undefined) return
     this.#keep({ ...seen, cursor, ...(bootId === undefined ? {} : { bootId }) })
   }
 
-  /** One that reboots again in the meantime is looked into once more: the journal holds both. */
+  /**
+   * Analyzes the new boot. If the node reboots again in the meantime, the analysis is repeated, because the journal
+   * contains both reboots.
+   */
   async #inquireUntilDone(): Promise<void> {
     while (this.#beginning !== undefined && !this.#closing.signal.aborted) {
       const { bootedMs } = this.#beginning.seen
@@ -189,7 +196,7 @@ export class NodeFate {
     const { seen } = this.#beginning as Beginning
     this.#beginning = undefined
     for (const reboot of reboots) this.#parts.tails.judge(reboot)
-    // In one transaction with the verdicts, so that each is reported once.
+    // The observation is stored in the same transaction as the verdicts, so that each reboot is reported once.
     this.#keep(seen)
     this.#parts.tails.flush()
     const { host } = this
@@ -220,7 +227,7 @@ export class NodeFate {
   }
 }
 
-/** What a node's own view says of its boot; undefined where it said nothing of itself yet. */
+/** Extracts the boot data from a node's own view. Returns undefined if the node has not reported its status yet. */
 function sightOf(key: NodeKey, view: NodeView | undefined): SeenNode | undefined {
   const own = view?.own
   if (view === undefined || own === undefined) return undefined
@@ -239,18 +246,18 @@ function sightOf(key: NodeKey, view: NodeView | undefined): SeenNode | undefined
 }
 
 /**
- * An idle LRM has its watchdog closed and does not fence itself. One in maintenance keeps it until its services have
- * moved, which only some versions report.
+ * Reports whether an LRM holds its watchdog. An idle LRM has closed it and does not fence itself. An LRM in maintenance
+ * keeps it until its services have moved, which only some versions report.
  */
 function isActive({ state, watchdog }: Lrm): boolean {
   if (watchdog === 'unknown' && state.startsWith('maintenance')) return true
   return watchdog === 'active' || state === 'active' || state === 'lost_agent_lock'
 }
 
-/** Uptime is reported in whole seconds, and calls take a while. */
+/** The tolerance for comparing boot times. Uptime is reported in whole seconds, and requests take time. */
 const SAME_BOOT_MS = 60_000
 
-/** Whether this reboot led to the boot that was seen. */
+/** Reports whether this reboot started the observed boot. */
 function ledTo(reboot: JudgedReboot, seen: SeenNode): boolean {
   if (reboot.bootId !== undefined && seen.bootId !== undefined) return reboot.bootId === seen.bootId
   return Math.abs(reboot.atMs - seen.bootedMs) <= SAME_BOOT_MS

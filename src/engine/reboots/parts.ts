@@ -7,12 +7,12 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ClusterWatch } from '../../ports/cluster.ts'
 import type { JournalTails, NodeKey } from '../../ports/journal-tails.ts'
 
-/** One cluster whose nodes' reboots are explained. */
+/** A cluster whose node reboots are analyzed. */
 export type WatchedCluster = {
   readonly watch: ClusterWatch
-  /** Whether journals may be read and kept; the token needs Sys.Syslog. */
+  /** Whether journals may be read and stored. The token needs Sys.Syslog for that. */
   readonly journals: boolean
-  /** Our name of a node, where it is a host of the configuration. */
+  /** Returns the configured host name of a node, if it has one. */
   readonly hostOf: (node: string) => string | undefined
 }
 
@@ -21,35 +21,38 @@ export type RebootWatchParts = {
   readonly clusters: readonly WatchedCluster[]
   readonly tails: JournalTails
   readonly reporting: RebootReporting
-  /** Everything that was reported in these minutes of our wall clock, oldest first. */
+  /** Returns all events in a window of the watchdog's wall clock, oldest first. */
   readonly history: (window: RebootWindow) => readonly Event[]
-  /** What a UPS and a management controller recorded of a host in these minutes, where one is configured. */
+  /** Returns what a host's UPS and management controller recorded in the window, if they are configured. */
   readonly also?: (host: string, window: RebootWindow) => Pick<Corroboration, 'upsLost' | 'controller'>
-  /** What a node has logged since the last read. After a restart of the watchdog some lines may come again. */
+  /**
+   * Called with the lines that a node has logged since the last read. Some lines may be repeated after the watchdog
+   * restarts.
+   */
   readonly newLines?: (node: NodeKey, lines: readonly string[]) => void
   readonly log?: (level: 'info' | 'warn', sentence: string) => void
-  /** How often a journal is looked at. */
+  /** The poll interval for each journal. */
   readonly followMs?: number
 }
 
-/** A reboot whose cause was judged just now. */
+/** A reboot whose cause has just been determined. */
 export type Rebooted = NodeKey & {
   readonly host?: string
   readonly verdict: RebootVerdict
   readonly severity: Severity
-  /** When the new boot began, by our wall clock. */
+  /** The start of the new boot on the watchdog's wall clock. */
   readonly atMs: number
 }
 
-/** Who is notified. Each is called at once and must not throw. */
+/** The callbacks for reboot events. They are called synchronously and must not throw. */
 export type RebootReporting = {
-  /** Once for each reboot. */
+  /** Called once for each reboot. */
   readonly rebooted: (reboot: Rebooted) => void
-  /** The last one that an earlier process of ours judged; said once after a start. */
+  /** Called once at startup with the last reboot that a previous process recorded. */
   readonly remembered?: (reboot: NodeKey & Pick<Rebooted, 'verdict' | 'atMs'>) => void
-  /** Its watchdog is about to reset it, or no longer: said again after each start. */
+  /** Called when a node's watchdog is about to reset it, when that danger has passed, and after each start. */
   readonly fence: (node: NodeKey, host: string | undefined, holds: boolean, sentence: string) => void
-  /** It is being stopped cleanly, by its journal or by mere guess. */
+  /** Called when a node is shutting down cleanly, according to its journal or to a guess. */
   readonly cleanStop: (
     node: NodeKey,
     host: string | undefined,
@@ -58,8 +61,8 @@ export type RebootReporting = {
     isGuess?: true,
   ) => void
   /**
-   * It was back without a reboot. Only where this is listened to, a goodbye that its peers heard counts as a clean stop
-   * (`shut-down`: they cannot know which it is): a corosync that is only stopped for a while says the same.
+   * Called when a node rejoins without a reboot. A clean departure that only the peers saw is reported as `shut-down`
+   * only if this callback is set, because stopping corosync for a while looks the same.
    */
   readonly stopOver?: (node: NodeKey, host: string | undefined) => void
 }

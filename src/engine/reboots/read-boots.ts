@@ -2,35 +2,35 @@ import { splitBoots } from '../../core/reboots/boots.ts'
 import { plainLine } from '../../core/reboots/journal-line.ts'
 import type { ApiOutcome, ClusterWatch, JournalPart, JournalQuery } from '../../ports/cluster.ts'
 
-/** The ends of the boots before the present one, and its start: one list a boot, oldest first, the present one last. */
+/** The last journal lines of each earlier boot, oldest first, and the first lines of the current boot. */
 export type Boots = { readonly earlier: readonly (readonly string[])[]; readonly current: readonly string[] }
 
 export type BootsQuery = {
-  /** When the present boot began, by the node's own clock. */
+  /** The start of the current boot on the node's clock. */
   readonly bootedS: number
-  /** Of the present boot, where it is known. */
+  /** The ID of the current boot, if it is known. */
   readonly bootId?: string
-  /** How long before it the node was last seen. */
+  /** The time between the last observation of the node and the current boot. */
   readonly gapS: number
-  /** Where the journal was read up to in the boot before. */
+  /** The journal position that was reached in the previous boot. */
   readonly cursor?: string
 }
 
 const MINUTE_S = 60
 const DAY_S = 86_400
-/** The present boot's first words: what it found on its disks. */
+/** The first seconds of the current boot are read too, because they show the state in which it found its disks. */
 const AFTER_S = 45
 const MAX_LINES = 6_000
 const MAX_BYTES = 2 * 1024 * 1024
-/** From a cursor on it is not known how much there is: most of it is the present boot, whose end nobody needs. */
+/** A read from a cursor has an unknown size and consists mostly of the current boot, so it needs a higher limit. */
 const MAX_BYTES_FROM_CURSOR = 8 * 1024 * 1024
-/** Of one boot. */
+/** The maximum number of lines to keep per boot. */
 const KEPT_LINES = 2_000
 
 /**
- * Reads the end of the boots before and the start of the present one. The API lists no boots, so the time around the
- * begin is asked for, further back each time; and from the cursor on where the node's clock led astray. Without an
- * earlier boot in the answer the journal has none.
+ * Reads the end of the earlier boots and the start of the current one. The API cannot list boots, so this queries a
+ * time range around the boot and widens it step by step. If the node's clock was wrong, it falls back to reading from
+ * the cursor. If no earlier boot is found, the journal has none.
  */
 export async function readBoots(
   watch: ClusterWatch,
@@ -60,7 +60,7 @@ export async function readBoots(
 
 function bootsOf({ lines, bootId }: JournalPart, present: string | undefined): Boots {
   const boots = splitBoots(lines.map(plainLine))
-  // The node's clock was wrong at its start: all that was found is the boot before.
+  // If the node's clock was wrong at boot, all the lines belong to earlier boots.
   const endsBefore = present !== undefined && bootId !== undefined && bootId !== present
   const earlier = endsBefore ? boots : boots.slice(0, -1)
   const current = endsBefore ? [] : (boots.at(-1) ?? [])

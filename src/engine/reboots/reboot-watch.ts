@@ -4,13 +4,13 @@ import type { RebootWatchParts, WatchedCluster } from './parts.ts'
 
 const FLUSH_MS = 10_000
 const TICK_MS = 10_000
-/** An answer is waited for no longer than a person would. */
+/** The longest time that a user's request waits for the analysis. */
 const ANSWER_MS = 12_000
 const MAX_REBOOTS = 50
 
 /**
- * Notices every reboot of every node and says why, keeping what a node cannot keep of itself. Reads only what the
- * clusters' watches know, and the journals where that is allowed.
+ * Detects and explains every reboot of every node, and keeps the evidence that a node would lose. It only reads the
+ * cluster watches, and the journals if that is allowed.
  */
 export class RebootWatch {
   readonly #parts: RebootWatchParts
@@ -31,7 +31,7 @@ export class RebootWatch {
     this.#running = Promise.all([this.#flushes(), this.#ticks()])
   }
 
-  /** Nothing of it runs when this resolves; what was read is on disk where that can be written. */
+  /** Stops all work and flushes the collected data to disk, if the disk is writable. */
   async stop(): Promise<void> {
     for (const end of this.#unsubscribe) end()
     this.#closing.abort()
@@ -41,8 +41,8 @@ export class RebootWatch {
   }
 
   /**
-   * Why a node rebooted: `node` is its name, `CLUSTER/NODE`, or the host that it is. `boot` counts back from the newest,
-   * which is -1; without it all that is known. Looks into the newest where nobody has.
+   * Explains why a node rebooted. `node` is a node name, `CLUSTER/NODE` or a host name. `boot` counts back from the
+   * newest, which is -1, and defaults to all known reboots. The newest reboot is analyzed first if necessary.
    */
   async reboots(node: string, boot?: number): Promise<RebootsAnswer> {
     const found = this.#find(node)
@@ -91,7 +91,7 @@ export class RebootWatch {
     }
   }
 
-  /** The numbers are those of corosync: the views show whose they are. */
+  /** Maps corosync node IDs to nodes by using the views, and notifies those nodes' trackers. */
   #moved({ watch }: WatchedCluster, left: readonly number[], joined: readonly number[]): void {
     const { cluster, views } = watch.views()
     const members = Object.values(views).flatMap(({ status }) => status?.value.members ?? [])
@@ -107,7 +107,7 @@ export class RebootWatch {
     const { clock, tails } = this.#parts
     while (!this.#closing.signal.aborted) {
       await clock.sleep(FLUSH_MS, this.#closing.signal)
-      // Part by part: a commit of the engine goes in between. The engine reports a failing disk.
+      // Flush in batches, so that the engine can commit in between. The engine reports disk failures.
       while (!this.#closing.signal.aborted && tails.flush().more === true) await clock.sleep(0, this.#closing.signal)
     }
   }

@@ -16,9 +16,9 @@ export type BenchOptions = Partial<Omit<AlertPathParts, 'policy' | 'store' | 'cl
   readonly clock?: BenchClock
 }
 
-/** A clock that a test can also set, as a person does. */
+/** A manual clock whose wall time a test can also change. */
 export class BenchClock extends ManualClock {
-  /** How far its wall clock is off. */
+  /** The offset of the wall clock from the true time. */
   wallErrorMs = 0
 
   override now() {
@@ -26,13 +26,13 @@ export class BenchClock extends ManualClock {
     return { ...now, wallMs: now.wallMs + this.wallErrorMs }
   }
 
-  /** What is done in many small turns is done before time goes on. */
+  /** Lets work that takes many event loop turns finish before time advances. */
   override async settle(): Promise<void> {
     for (let turn = 0; turn < SETTLING_TURNS; turn += 1) await setImmediate()
   }
 }
 
-/** The whole alert path on virtual time, with fake channels: one for each of the policy. */
+/** Runs the whole alert path in virtual time, with a fake for each channel of the policy. */
 export class AlertBench {
   readonly clock: BenchClock
   readonly store: MemoryAlertStore
@@ -74,7 +74,7 @@ export class AlertBench {
     return found
   }
 
-  /** Takes alerts in, and lets what follows at once happen. */
+  /** Submits alerts and lets their immediate effects run. */
   async take(...incoming: Incoming[]): Promise<void> {
     await this.path.accept(incoming)
     await this.clock.pass(1)
@@ -88,14 +88,14 @@ export class AlertBench {
     return this.clock.now().wallMs
   }
 
-  /** The newest incident of a name. */
+  /** Returns the newest incident with this alert name. */
   incident(name: string): Incident {
     const found = this.store.listIncidents({ limit: 1_000 }).find(({ labels }) => labels.alertname === name)
     if (found === undefined) throw new TypeError(`no incident ${name}`)
     return found
   }
 
-  /** The story of the newest incident of a name: `fired: HostDown fires`. */
+  /** Returns the timeline of the newest incident with this alert name, as lines such as `fired: HostDown fires`. */
   story(name: string): readonly string[] {
     return this.store.rows.timeline(this.incident(name).id, 100).map(({ kind, sentence }) => `${kind}: ${sentence}`)
   }

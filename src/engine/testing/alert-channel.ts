@@ -7,16 +7,16 @@ export function refusedWith(code: Refused['code'], more: Partial<Refused> = {}):
   return { ok: false, code, sentence: `it fails (${code})`, advice: 'later', mayHaveArrived: false, ...more }
 }
 
-/** A channel that keeps what it is given, and fares as a test wants. */
+/** A fake channel that records its messages and responds as the test specifies. */
 export class FakeChannel implements Notifier {
   readonly name: string
   readonly type = 'fake'
   edits: Notifier['edits'] = false
-  /** Every message that arrived, in its order. */
+  /** Every accepted message, in order of arrival. */
   readonly taken: Message[] = []
   readonly requests: SendRequest[] = []
   closed = false
-  /** What comes of the next calls; undefined: it is taken. May wait. */
+  /** Decides the result of each call, and may be asynchronous. Undefined means success. */
   answer: (request: SendRequest, signal: AbortSignal) => SendOutcome | undefined | Promise<SendOutcome | undefined> =
     () => undefined
   readBack?: (ref: string) => Promise<ReadBack>
@@ -39,12 +39,12 @@ export class FakeChannel implements Notifier {
     this.closed = true
   }
 
-  /** Alerts of real messages, in the order in which they arrived. */
+  /** The alerts of all accepted messages, in order of arrival. */
   get alerts(): readonly MessageAlert[] {
     return this.taken.flatMap(({ alerts }) => alerts)
   }
 
-  /** `firing HostDown`, `resolved HostDown`: what arrived, as words. */
+  /** The received alerts as strings such as `firing HostDown` or `resolved HostDown`. */
   get received(): readonly string[] {
     return this.alerts.map(({ event, labels }) => `${event} ${labels.alertname}`)
   }

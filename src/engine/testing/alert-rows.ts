@@ -19,7 +19,10 @@ type Line = TimelineEntry & { readonly id: number }
 type Shown = ShownMessage & { readonly id: number; readonly channel: string }
 type Kept = { readonly id: number; readonly kind: KeptKind; readonly key: string; readonly value: string }
 
-/** The rows of the alert path in memory, with plain loops: for tests, and to hold the real ones against. */
+/**
+ * A simple in-memory implementation of the alert tables. Tests use it as a fake and as a reference for the SQLite
+ * implementation.
+ */
 export class MemoryAlertRows implements AlertRows {
   readonly log = new UndoLog()
   readonly inboxRows = new MemoryTable<InboxRow>(this.log)
@@ -314,7 +317,9 @@ export class MemoryAlertRows implements AlertRows {
     ])
   }
 
-  /** Of all rows, since in memory there are none of an earlier process that matter to a test. */
+  /**
+   * Shifts all rows, because no test has in-memory rows from an earlier process that would need different treatment.
+   */
   shiftTimes(sinceMs: number, byMs: number) {
     const shift = <Row extends { readonly id: number }>(table: MemoryTable<Row>) => {
       for (const row of where(table.all())) table.put(shifted(row, sinceMs, byMs))

@@ -6,7 +6,7 @@ import type { AlertPolicy, ChannelPolicy, ReceiverPolicy } from '../../core/aler
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE
 
-/** An alert as a source sends it: by default the watchdog's own, firing and critical. */
+/** Builds an incoming alert. By default it is one of the watchdog's own, firing and critical. */
 export function alertUpdate(name: string, more: Partial<AlertUpdate> & { readonly labels?: Labels } = {}): AlertUpdate {
   const labels = { alertname: name, ...more.labels }
   return {
@@ -40,7 +40,7 @@ export function receiverPolicy(name: string, more: Partial<ReceiverPolicy> = {})
   }
 }
 
-/** By default one channel, one receiver, no waiting. */
+/** Builds a policy that by default has one channel, one receiver and no delays. */
 export function alertPolicy(more: Partial<AlertPolicy> = {}): AlertPolicy {
   return {
     ...DEFAULT_ALERT_POLICY,

@@ -13,10 +13,10 @@ import { MemoryAlertRows } from './alert-rows.ts'
 
 const FULL = { ok: false, code: 'full', sentence: 'The disk is full.' } as const
 
-/** The alert path's memory without a disk: what it holds outlives whoever uses it, as a file does. */
+/** An in-memory alert store. Its contents outlive the alert path that uses it, as a file would. */
 export class MemoryAlertStore implements AlertStore {
   readonly rows = new MemoryAlertRows()
-  /** While set, nothing can be written. */
+  /** While this is true, every write fails. */
   full = false
   commits = 0
   #within = false

@@ -1,4 +1,4 @@
-/** A table of rows by id whose writes can be taken back: what a transaction is in memory. */
+/** Records how to undo each write, so that an in-memory transaction can be rolled back. */
 export class UndoLog {
   #undo: (() => void)[] = []
 
@@ -58,7 +58,7 @@ export class MemoryTable<Row extends { readonly id: number }> {
     if (before === undefined) return
     this.#rows.delete(id)
     this.#log.note(() => {
-      // In the order of the ids, as every list is.
+      // The rows are sorted again, because all lists are in ID order.
       const rows = [...this.#rows, [id, before] as const].sort(([a], [b]) => a - b)
       this.#rows.clear()
       for (const [each, row] of rows) this.#rows.set(each, row)

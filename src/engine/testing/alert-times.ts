@@ -1,4 +1,7 @@
-/** A row after the wall clock jumped: its times since then, but for those that came with an alert of others. */
+/**
+ * Returns a row with its timestamps shifted after a wall clock jump. Timestamps that came from an external alert source
+ * are left unchanged.
+ */
 export function shifted<Row extends object>(row: Row, sinceMs: number, byMs: number): Row {
   const foreign = 'source' in row && !['own', 'deadman', 'drill', 'test'].includes(String(row.source))
   const moved = Object.fromEntries(

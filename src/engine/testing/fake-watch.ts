@@ -8,15 +8,15 @@ type Boot = { readonly id: string; readonly startMs: number; lines: Line[] }
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec']
 const two = (value: number) => String(value).padStart(2, '0')
 
-/** A node with a journal, as a reader of it sees it: several boots in a row, what was not synced lost. */
+/** A fake node with a journal that spans several boots and loses unsynced lines in a crash. */
 export class FakeNode {
   readonly name: string
   readonly #clock: Clock
   readonly boots: Boot[] = []
   #count = 0
-  /** How far its clock is off. */
+  /** The offset of the node's clock from the true time. */
   errorMs = 0
-  /** Whether the view reports the boot id, and the journal its borders. */
+  /** Whether the view reports the boot ID. `drawsBorders` controls whether the journal marks reboots. */
   reportsBootId = true
   drawsBorders = true
   kernel = '6.14.8-2-pve'
@@ -53,7 +53,7 @@ export class FakeNode {
     this.present.lines.push({ atMs: at.getTime(), text: `${day} ${time} ${this.name} ${who}: ${text}` })
   }
 
-  /** It ends as if its power was cut: the last half minute never reaches the disk. */
+  /** Simulates a power cut, in which the last half minute of the journal never reaches the disk. */
   die(unsyncedMs = 30_000): void {
     const kept = this.#nowMs + this.errorMs - unsyncedMs
     this.present.lines = this.present.lines.filter(({ atMs }) => atMs <= kept)
@@ -147,7 +147,7 @@ function cursorOf({ boot, index }: { readonly boot: Boot; readonly index: number
 
 const NOT_HERE = { ok: false, code: 'not-supported', sentence: 'Not in this fake.' } as const
 
-/** A cluster of such nodes. A node that is away keeps its last view, as the poller does. */
+/** A cluster of fake nodes. An unreachable node keeps its last view, as it does in the real poller. */
 export class FakeWatch implements ClusterWatch {
   readonly cluster: string
   readonly nodes: readonly FakeNode[]
@@ -165,7 +165,7 @@ export class FakeWatch implements ClusterWatch {
     return this.#listeners.size
   }
 
-  /** One round of the poller. */
+  /** Simulates one poll. */
   poll(): void {
     const there = this.nodes.filter(({ name }) => !this.away.has(name))
     const fresh = Object.fromEntries(there.map((node) => [node.name, node.view(this.nodes)]))

@@ -9,19 +9,19 @@ import type { DeviceIdentity, Outcome, OutletReading, PowerDevice } from '../../
 import type { Probing } from '../../ports/probe.ts'
 import type { ManualClock } from './manual-clock.ts'
 
-/** What happened, in its order, over all the fakes of a test. */
+/** An ordered log of the calls to all fakes of a test. */
 export type Diary = string[]
 
 const FULL: CommitOutcome = { ok: false, code: 'full', sentence: 'the disk is full' }
 
 export class FakeJournal implements Journal {
   readonly #diary: Diary
-  /** Whether a commit of these changes fails. */
+  /** Decides whether a commit of these changes fails. */
   refuses: (changes: readonly Change[], events: readonly Event[]) => boolean = () => false
   readonly commits: { readonly changes: readonly Change[]; readonly events: readonly Event[] }[] = []
-  /** What went to the alerts' inbox, over all commits. */
+  /** The alerts that all commits added to the inbox. */
   readonly inbox: Incoming[] = []
-  /** The same by commit. */
+  /** The alerts that were added to the inbox, grouped by commit. */
   readonly announced: (readonly Incoming[])[] = []
 
   constructor(diary: Diary) {
@@ -83,9 +83,9 @@ export class FakeDevice implements PowerDevice {
   readonly driver = 'fake'
   readonly #diary: Diary
   state: 'on' | 'off' = 'on'
-  /** How long the last OFF had to leave. */
+  /** The send deadline that was passed with the last OFF. */
   offWithinMs: number | undefined
-  /** Called before each call is carried out; may wait, throw, or answer instead. */
+  /** A hook that runs before each call. It may wait, throw, or return a result in place of the device. */
   before: (call: string, signal: AbortSignal) => Promise<Outcome<never> | undefined> = async () => undefined
 
   constructor(diary: Diary) {
@@ -148,13 +148,13 @@ export const ABORTED: Outcome<never> = {
   error: { code: 'aborted', sentence: 'given up', mayHaveLanded: false },
 }
 
-/** Resolves with `aborted` when the signal does. */
+/** Resolves with an `aborted` failure when the signal aborts. */
 export function untilAborted(signal: AbortSignal): Promise<Outcome<never>> {
   if (signal.aborted) return Promise.resolve(ABORTED)
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(ABORTED), { once: true }))
 }
 
-/** One host on one outlet, with one reference. */
+/** A policy with one host on one outlet, and one reference. */
 export const POLICY: Policy = {
   ...DEFAULT_POLICY,
   mode: 'act',
@@ -176,7 +176,7 @@ export const POLICY: Policy = {
   devices: [{ name: 'strip', driver: 'fake', slowestCommandMs: 10_000, outlets: [{ outlet: '0', protected: false }] }],
 }
 
-/** Answers for the one host as it is set to, and for the reference always with life. */
+/** A fake prober. The host replies if `alive` is true, and the reference always replies. */
 export class FakeProbing implements Probing {
   readonly #clock: ManualClock
   alive = true

@@ -4,7 +4,7 @@ import type { Clock } from '../../ports/clock.ts'
 
 type Sleeper = { readonly dueMs: number; readonly wake: () => void }
 
-/** Virtual time for tests: it stands still until it is made to pass. */
+/** A virtual clock for tests, which only advances when the test tells it to. */
 export class ManualClock implements Clock {
   readonly pace = 1
   #monoMs = 1_000_000
@@ -27,7 +27,7 @@ export class ManualClock implements Clock {
     })
   }
 
-  /** Lets `ms` pass, waking each sleeper at its time. */
+  /** Advances the clock by `ms` and wakes each sleeper at its due time. */
   async pass(ms: number): Promise<void> {
     const endMs = this.#monoMs + ms
     await this.settle()
@@ -46,13 +46,13 @@ export class ManualClock implements Clock {
     await this.settle()
   }
 
-  /** The machine stands still for `ms`: time passes, and nobody is woken before its end. */
+  /** Simulates a stall of the machine: the clock jumps by `ms`, and no sleeper wakes before the end. */
   async standStill(ms: number): Promise<void> {
     this.#monoMs += ms
     await this.pass(0)
   }
 
-  /** Lets everything run that waits for no time. */
+  /** Runs all pending work that is not waiting for the clock. */
   async settle(): Promise<void> {
     for (let turn = 0; turn < 5; turn += 1) await setImmediate()
   }

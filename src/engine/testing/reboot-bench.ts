@@ -9,7 +9,7 @@ import { ManualClock } from './manual-clock.ts'
 export const MINUTE = 60_000
 export const HOUR = 60 * MINUTE
 
-/** Two nodes on virtual time, and whoever explains their reboots. */
+/** Runs the reboot watch against two fake nodes in virtual time. */
 export class RebootBench {
   readonly clock = new ManualClock()
   readonly pve1 = new FakeNode('pve1', this.clock)
@@ -18,7 +18,7 @@ export class RebootBench {
   readonly tails: JournalTails
   readonly events: Event[] = []
   readonly rebooted: Rebooted[] = []
-  /** What was reported of alerts, fences and stops since it was last emptied. */
+  /** The alerts, fencing warnings and shutdowns that were reported since the list was last cleared. */
   said: string[] = []
   readonly #watches: RebootWatch[] = []
 
@@ -50,7 +50,7 @@ export class RebootBench {
     expect(this.cluster.listeners).toBe(0)
   }
 
-  /** Time passes; the poller asks every ten seconds, and each node says something now and then. */
+  /** Advances time. Every ten seconds, each running node logs a line and the cluster is polled. */
   async pass(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= 10_000) {
       await this.clock.pass(Math.min(left, 10_000))
@@ -62,7 +62,7 @@ export class RebootBench {
     }
   }
 
-  /** The power of a node is gone for `ms`. */
+  /** Cuts the power of a node for `ms`, then boots it again. */
   async cut(node: FakeNode, ms: number, unsyncedMs?: number): Promise<void> {
     node.die(unsyncedMs)
     this.cluster.away.add(node.name)

@@ -13,7 +13,7 @@ export type LookoutParts = {
   readonly clock: Clock
   readonly watches: () => readonly ClusterWatch[]
   readonly updaters: () => readonly HostUpdater[]
-  /** Our name of a node. */
+  /** Returns the configured host name of a node. */
   readonly hostOf: (cluster: string, node: string) => string | undefined
   readonly ownAddresses: () => readonly string[]
   readonly blockingAlerts: () => readonly string[]
@@ -23,26 +23,32 @@ export type LookoutParts = {
 
 type Wanted = WantedSight[number]
 type Asked = HostSight['mobility'][string]
-/** The running guests of each cluster by host, read at most once for a look. */
+/** The running guests of each cluster by host. Each list is read at most once per observation. */
 type GuestLists = Map<string, Promise<ReadonlyMap<string | undefined, readonly GuestModel[]>>>
 
 const HOSTS_AT_ONCE = 8
-/** Without it, draining a host would ask about every guest again after each migration. */
+/**
+ * The cache lifetime of migration checks. Without the cache, draining a host would recheck every guest after each
+ * migration.
+ */
 const MOBILITY_KEPT_MS = 2 * 60_000
 const MAX_LOGS_PER_LOOK = 5
 
-/** Reads what an update wants to see. The clusters come last, so that they are fresh however long the rest took. */
+/**
+ * Collects the observations that an update run needs. The clusters are read last, so that their data is fresh however
+ * long the hosts took.
+ */
 export class Lookout {
   readonly #parts: LookoutParts
   readonly #mobility = new Map<string, { readonly at: At; readonly asked: Asked }>()
-  /** By cluster and task ID, so that the log of a failed task is read once. */
+  /** The failure reasons by cluster and task ID, so that the log of a failed task is read only once. */
   readonly #explained = new Map<string, ReadonlyMap<string, string>>()
 
   constructor(parts: LookoutParts) {
     this.#parts = parts
   }
 
-  /** Somebody may have changed a guest. */
+  /** Clears the cache, because an operator may have changed a guest. */
   forget(): void {
     this.#mobility.clear()
   }
@@ -149,7 +155,9 @@ export class Lookout {
   }
 }
 
-/** Asks every member anew: a polled reading may have been under way since before a reboot, and some nodes are not polled. */
+/**
+ * Fetches the storages of every online member. Polled data may predate a reboot, and some nodes are not polled at all.
+ */
 async function readOwnStorages(watch: ClusterWatch, signal: AbortSignal): Promise<SiteSources['ownStorages']> {
   const statuses = Object.values(watch.views().views).flatMap(({ status }) => (status?.value.quorate ? [status] : []))
   const [newest] = statuses.sort((a, b) => elapsedMs(a.at, b.at))

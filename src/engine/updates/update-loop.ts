@@ -14,18 +14,21 @@ import { Lookout, type LookoutParts } from './lookout.ts'
 export type UpdateLoopParts = LookoutParts & {
   readonly state: () => State
   readonly gate?: Gate
-  /** Runs `forecastUpdate` where no round waits for it. Without this part it runs on the caller's thread. */
+  /**
+   * Runs `forecastUpdate` on another thread, so that it delays no round. If this is undefined, it runs on the caller's
+   * thread.
+   */
   readonly forecast?: (question: Question, signal: AbortSignal) => Promise<PlanAnswer>
   readonly feed: (input: Input) => void
   readonly order: (order: UpdateOrder) => Promise<OrderAnswer>
 }
 
 const LOOK_EVERY_MS = 5_000
-/** For the canary's pause, and while there is no run. */
+/** The poll interval during the pause after the canary host, and while there is no run. */
 const IDLE_MS = 30_000
 const SCHEDULE_AFTER_MS = 2 * 60_000
 
-/** Shows a live run what it wants to see, and starts automatic runs. */
+/** Feeds observations to the active update run, and starts automatic runs. */
 export class UpdateLoop implements UpdatesPart, UpdatesControl {
   readonly step = stepUpdates
   readonly #parts: UpdateLoopParts
@@ -34,7 +37,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   #nap = new AbortController()
   #looping: Promise<void> | undefined
   #planning: Promise<PlanAnswer> | undefined
-  /** A refused automatic run is reported once for each window. */
+  /** The time of the last automatic start. It ensures that a refused run is reported only once per window. */
   #scheduledWallMs = 0
 
   constructor(parts: UpdateLoopParts) {
@@ -63,7 +66,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     return opensInMs(this.#parts.state().policy.updates?.windows ?? [], this.#parts.minuteOfWeek())
   }
 
-  /** One at a time, since apt locks its lists. */
+  /** Computes an update plan. Only one plan runs at a time, because apt locks its package lists. */
   async plan(options: RunOptions): Promise<PlanAnswer> {
     if (this.#planning !== undefined) {
       return failure('update-in-progress', 'Another plan is being made. Try again in a minute.')
@@ -90,12 +93,12 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
   async #loop(): Promise<void> {
     const { state, clock, feed } = this.#parts
     const { signal } = this.#closing
-    // Takes up the lease of an earlier process before the first look, which may be slow.
+    // This resumes the lease of the previous process before the first observation, which may be slow.
     feed({ kind: 'wake' })
     while (!signal.aborted) {
       this.#nap = new AbortController()
       await Promise.allSettled([this.#planning])
-      // Of several instances only the leader looks, since a look runs apt on the host.
+      // Only the leader observes the hosts, because that runs apt on them.
       const leads = this.#parts.gate?.refusal() === undefined
       if (leads) await this.#startIfDue()
       const run = liveRun(state())
@@ -115,7 +118,7 @@ export class UpdateLoop implements UpdatesPart, UpdatesControl {
     const { clock, minuteOfWeek, order } = this.#parts
     const state = this.#parts.state()
     const policy = state.policy.updates
-    // Which host is the watchdog's own is known only once the cluster has been read.
+    // The first automatic run is delayed, because the watchdog's own host is only known once the cluster has been read.
     if (policy?.automatic !== true || sinceStartMs(state, clock.now()) < SCHEDULE_AFTER_MS) return
     const { wallMs } = clock.now()
     const ends = Object.values(state.updateRuns).map(({ ended }) => ended?.at.wallMs ?? wallMs)

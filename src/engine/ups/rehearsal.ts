@@ -18,13 +18,13 @@ export type RehearsalParts = {
   readonly ups: () => UpsWatch | undefined
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
-  /** Reads the cluster and its privileges again, and shows both to the core. */
+  /** Rereads the cluster and its privileges, and feeds both to the core. */
   readonly refresh: (watch: ClusterWatch) => Promise<void>
 }
 
 /**
- * Goes through the plan for power failures on the real UPSes, APIs, shells and devices, asking of each whether it could
- * be done, and doing nothing.
+ * Checks each step of the power failure plan against the real UPSes, APIs, shells and devices, without changing
+ * anything.
  */
 export async function rehearse(parts: RehearsalParts): Promise<readonly RehearsedPart[]> {
   const { ups: policy } = parts.state().policy
@@ -142,7 +142,9 @@ async function wayDown(parts: RehearsalParts, host: string, way: 'api' | 'ssh'):
   return own.ok ? ok(host, 'Its API answers.') : failed(host, own.lastError?.sentence ?? 'Its API is not responding.')
 }
 
-/** What cannot start it stands among the risks. */
+/**
+ * Checks one way of starting a host. Problems that would prevent the start are reported with the plan's risks instead.
+ */
 function wayUp(
   state: State,
   { host, mac }: FedHost,

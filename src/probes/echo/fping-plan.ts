@@ -1,32 +1,35 @@
-/** How many echoes an address gets, and how fast they go out. */
+/** Describes how many echo requests each address gets and how fast they are sent. */
 export type FpingPlan = {
-  /** Between two packets. */
+  /** The delay between two packets. */
   readonly intervalMs: number
-  /** How long each try of an address waits for its answer. */
+  /** The time that each attempt waits for a reply. */
   readonly tryMs: number
   readonly tries: number
-  /** How many addresses fit: fewer than wanted where even the fastest pace is too slow. */
+  /** The number of addresses that fit in the round. It is lower than requested if even the fastest rate is too slow. */
   readonly capacity: number
 }
 
-/** Ours and fping's own work for a packet, on top of the interval: measured 0.08 ms. */
+/** The processing time per packet in this process and fping, on top of the interval. It was measured at 0.08 ms. */
 const PACKET_MS = 0.1
-/** Start of both programs, reading of their last words, and ending one that hangs. */
+/** The time reserved for starting both fping runs, reading their final output, and killing one that hangs. */
 const AROUND_MS = 500
-/** A second for a hundred and more, one packet a millisecond for thousands: switches and old hosts do not mind. */
+/**
+ * Packets are spread over one second for a hundred or more addresses, and sent one per millisecond for thousands.
+ * Switches and old hosts cope with that rate.
+ */
 const SPREAD_MS = 1_000
 const SLOWEST_INTERVAL_MS = 10
 const USUAL_INTERVAL_MS = 1
-/** Faster than this, answers get lost in socket buffers and silence would be of our own making. */
+/** At a shorter interval, replies overflow the socket buffers and healthy hosts would appear not to respond. */
 const FASTEST_INTERVAL_MS = 0.3
-/** How much of the configured wait for an answer is kept, in the order of preference. Less would prove nothing. */
+/** The fractions of the configured timeout to try, in order of preference. A shorter wait would prove nothing. */
 const SHARES = [1, 0.75, 0.5]
 
 /**
- * How to ask `count` addresses within `budgetMs`, even where none replies, with at most `maxTries` and at least
- * `minTries` echoes each. `timeoutMs` is for all tries of an address together. Where it is tight, first the pace is
- * raised, then tries are given up, then up to half of the wait, then addresses. Undefined where not even half of the
- * wait fits.
+ * Plans how to ping `count` addresses within `budgetMs`, even if none replies, with `minTries` to `maxTries` echo
+ * requests each. `timeoutMs` covers all attempts for one address. If time is short, the plan first raises the rate,
+ * then drops attempts, then shortens the timeout by up to half, and finally drops addresses. Returns undefined if not
+ * even half of the timeout fits.
  */
 export function planFping(
   count: number,

@@ -3,7 +3,9 @@ import { type FpingPlan, planFping } from './fping-plan.ts'
 import { CANARIES, type EchoReport, isCanary, nothingKnown } from './report.ts'
 
 export type FpingRound = {
-  /** Canaries first: they are asked even where not all fit. */
+  /**
+   * The addresses to ping. The loopback addresses come first, so that they are pinged even if not all addresses fit.
+   */
   readonly addresses: readonly string[]
   readonly timeoutMs: number
   readonly retries: number
@@ -15,8 +17,9 @@ export type FpingRound = {
 const NO_TIME = 'the round leaves no time to wait for ICMP answers'
 
 /**
- * One sweep over all addresses, then one closer look at those that did not answer it, canaries included; none where all
- * answered. Silence is believed only from the look. Neither is ever more than one process.
+ * Pings all addresses once, then pings those that did not reply in a second run, together with the loopback addresses.
+ * The second run is skipped if all replied. Only the second run can prove that a host is not responding. Each run is a
+ * single process.
  */
 export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missing'> {
   const { addresses, timeoutMs, retries, endsMs, signal, env } = round
@@ -32,7 +35,7 @@ export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missi
   const pending = asked.filter((address) => !swept.answeredMs.has(address))
   if (pending.length === 0) return { ...swept, waitedMs: 0, leftOut }
 
-  // The canaries again: it is this run whose word about silence they have to back.
+  // The loopback addresses are pinged again, because they must validate the missing replies of this run.
   const again = [...asked.filter(isCanary), ...pending.filter((address) => !isCanary(address))]
   const lookMs = endsMs - performance.now()
   const lookPlan = planFping(again.length, timeoutMs - plan.tryMs, [1, plan.tries - 1], lookMs)
@@ -51,22 +54,22 @@ function merge(swept: FpingRun, looked: FpingRun): FpingRun {
   return { ...looked, answeredMs }
 }
 
-/** What one run of fping said. */
+/** The parsed output of one fping run. */
 type FpingRun = {
-  /** Round-trip milliseconds of those that answered. */
+  /** The round-trip time in milliseconds of each address that replied. */
   readonly answeredMs: ReadonlyMap<string, number>
   readonly unanswered: ReadonlySet<string>
-  /** Those it could not send to, with the system's words. */
+  /** The addresses that fping could not send to, with the system's error message. */
   readonly unsent: ReadonlyMap<string, string>
-  /** Why its word about silence cannot be trusted; undefined where it can. */
+  /** The reason why missing replies in this run cannot be trusted, or undefined if they can. */
   readonly distrust: string | undefined
 }
 
 export type FpingCall = {
-  /** Literal and different from each other. */
+  /** The IP addresses to ping, without duplicates. */
   readonly addresses: readonly string[]
   readonly plan: FpingPlan
-  /** It is ended so that it is over by then. */
+  /** The time limit. fping is killed early enough to have exited by then. */
   readonly budgetMs: number
   readonly signal: AbortSignal
   readonly env: Readonly<Record<string, string>>
@@ -74,15 +77,16 @@ export type FpingCall = {
 
 const KILL_GRACE_MS = 100
 const REAP_MS = 150
-/** A line of output is shorter than this, an address and an ICMP error included. */
+/** An upper bound for one line of output, including an address and an ICMP error. */
 const LINE_BYTES = 256
 const ALIVE = ' is alive'
 const UNREACHABLE = ' is unreachable'
 const NOT_SENT = ': error while sending ping: '
 
 /**
- * One echo to each address, and one summary at the end: next to no work for us, however many they are. But it does not
- * tell silence from an echo that our own system refused to send, so only answers are read from it.
+ * Sends one echo request to each address and reads a single summary, which is cheap for any number of addresses. The
+ * summary does not distinguish a missing reply from a request that the local system refused to send, so only the
+ * replies are used.
  */
 async function sweep(call: FpingCall): Promise<FpingRun | 'missing'> {
   const child = await run(call, ['-q', '-C', '1', '-p', whole(call.plan.tryMs)])
@@ -92,9 +96,9 @@ async function sweep(call: FpingCall): Promise<FpingRun | 'missing'> {
 }
 
 /**
- * A closer look: up to `plan.tries` echoes to each address until it answers, with a line for every address and for
- * every failure to send. It flushes each line, so what it said before it died is known. `-B 1`: each try waits equally
- * long.
+ * Sends up to `plan.tries` echo requests to each address until it replies. fping prints a line for every address and
+ * every send error, and flushes each line, so the output is usable even if it dies. `-B 1` gives every attempt the same
+ * timeout.
  */
 async function look(call: FpingCall): Promise<FpingRun | 'missing'> {
   const child = await run(call, ['-e', '-r', `${call.plan.tries - 1}`, '-B', '1'])
@@ -103,9 +107,9 @@ async function look(call: FpingCall): Promise<FpingRun | 'missing'> {
   return { answeredMs, unanswered, unsent: readUnsent(child.stderr), distrust: distrustOf(child, unanswered.size) }
 }
 
-/** The addresses come on standard input without `-f`, which was for root only in older versions. */
+/** Runs fping with the addresses on standard input. It avoids `-f`, which older versions allow only for root. */
 function run({ addresses, plan, budgetMs, signal, env }: FpingCall, args: readonly string[]): Promise<ChildOutcome> {
-  // Rounded down, or a tight plan would not fit.
+  // The interval is rounded down so that a tight plan still fits.
   const interval = `${Math.floor(plan.intervalMs * 10) / 10}`
   return runChild({
     command: 'fping',
@@ -124,7 +128,7 @@ const whole = (ms: number) => `${Math.max(10, Math.floor(ms))}`
 
 const isMissing = ({ end }: ChildOutcome) => end.kind === 'not-started' && end.code === 'ENOENT'
 
-/** `ADDRESS : 0.04` and `ADDRESS : -`, the colons aligned. */
+/** Parses lines of the form `ADDRESS : 0.04` and `ADDRESS : -`, which fping pads to align the colons. */
 export function readSummary(stderr: string): Map<string, number> {
   const answeredMs = new Map<string, number>()
   for (let start = 0; start < stderr.length; ) {
@@ -140,7 +144,7 @@ export function readSummary(stderr: string): Map<string, number> {
   return answeredMs
 }
 
-/** `ADDRESS is alive (0.04 ms)` and `ADDRESS is unreachable`; other lines are passed over. */
+/** Parses lines of the form `ADDRESS is alive (0.04 ms)` and `ADDRESS is unreachable`, and ignores all others. */
 export function readStatements(stdout: string): { answeredMs: Map<string, number>; unanswered: Set<string> } {
   const answeredMs = new Map<string, number>()
   const unanswered = new Set<string>()
@@ -159,7 +163,7 @@ export function readStatements(stdout: string): { answeredMs: Map<string, number
   return { answeredMs, unanswered }
 }
 
-/** `ADDRESS: error while sending ping: REASON`. */
+/** Parses lines of the form `ADDRESS: error while sending ping: REASON`. */
 function readUnsent(stderr: string): Map<string, string> {
   const unsent = new Map<string, string>()
   for (let at = stderr.indexOf(NOT_SENT); at !== -1; at = stderr.indexOf(NOT_SENT, at + 1)) {
@@ -170,7 +174,10 @@ function readUnsent(stderr: string): Map<string, string> {
   return unsent
 }
 
-/** Exit codes: 0 all alive, 1 some unreachable, 2 some not found, 3 wrong arguments, 4 a system call failed. */
+/**
+ * Returns the reason why a run cannot be trusted, if any. fping exits with 0 if all hosts are alive, 1 if some are
+ * unreachable, 2 if some were not found, 3 for invalid arguments, and 4 if a system call failed.
+ */
 function distrustOf({ end, stderr, timedOut, aborted }: ChildOutcome, unanswered: number): string | undefined {
   if (aborted) return 'the round was aborted'
   if (timedOut) return 'fping hung and was ended'
@@ -184,7 +191,7 @@ function distrustOf({ end, stderr, timedOut, aborted }: ChildOutcome, unanswered
   return `fping failed with exit code ${end.exitCode}${reason === '' ? '' : `: ${reason}`}`
 }
 
-/** The first line of a stranger's complaint, printable and short. */
+/** Returns the first line of an external program's error output, shortened and limited to printable characters. */
 export function firstLine(text: string): string {
   const line = text.trimStart().split('\n', 1)[0] ?? ''
   return line.replace(/[^\x20-\x7e]/g, '.').slice(0, 160)

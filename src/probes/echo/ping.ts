@@ -3,15 +3,15 @@ import { atOnce } from '../socket/round.ts'
 import { firstLine } from './fping.ts'
 import { type EchoReport, isUnreachable } from './report.ts'
 
-/** A process for each address costs about fifty times what fping does: bearable for a small site, no more. */
+/** One process per address costs about fifty times as much as fping, which is only acceptable for a small site. */
 export const MAX_BY_PING = 64
 const USUALLY_AT_ONCE = 16
-/** For each process to start and end. */
+/** The time allowed for each process to start and exit. */
 const PROCESS_MS = 300
 
 /**
- * Asks a few addresses by one `ping` each, where fping is missing. `-c 1 -w SECONDS` sends one echo a second until the
- * first answer. Works with iputils and BusyBox.
+ * Runs one `ping` per address, as a fallback if fping is missing. `-c 1 -w SECONDS` sends one echo request per second
+ * until the first reply. It works with iputils and BusyBox.
  */
 export async function runPings(
   addresses: readonly string[],
@@ -67,7 +67,7 @@ async function pingOne(
   }
   const complaint = firstLine(child.stderr)
   if (complaint !== '') report.unsent.set(address, complaint)
-  // ping's exit code 1 is silence; BusyBox has it for every failure, so its own count has to say so too.
+  // Exit code 1 means no reply, but BusyBox uses it for every failure, so the packet statistics must confirm it.
   const counted = code === 1 && /\b100% packet loss\b/.test(child.stdout)
   if (counted || (complaint !== '' && isUnreachable(complaint))) report.unanswered.add(address)
 }

@@ -7,16 +7,16 @@ import { fpingRound } from './fping.ts'
 import { MAX_BY_PING, runPings } from './ping.ts'
 import { CANARIES, type EchoAnswer, type EchoReport, isCanary, judgeEcho, nothingKnown } from './report.ts'
 
-/** Kept of the deadline for ourselves. */
+/** The part of the deadline that is reserved for processing the results. */
 const SLACK_MS = 100
-/** Names are looked up first, in at most this part of the deadline. */
+/** The maximum fraction of the deadline that name lookups may use. */
 const LOOKUP_SHARE = 0.25
 
 export class IcmpProbe implements Probe<IcmpSettings> {
   readonly kind = 'icmp'
   /**
-   * fping did not even hear the loopback. Without the right to raw sockets (a container) it may not run, or hears nothing
-   * at all (5.1), where ping does.
+   * True if fping got no reply even from the loopback address, while ping works. Without raw socket privileges, as in a
+   * container, fping may fail to run or (in version 5.1) receive nothing.
    */
   #fpingIsDeaf = false
   readonly #resolve: Resolve
@@ -37,7 +37,7 @@ export class IcmpProbe implements Probe<IcmpSettings> {
     const { addressOf, unresolved } = await this.#addresses(targets, deadlineMs * LOOKUP_SHARE)
     const addresses = withCanaries(new Set(addressOf.values()))
     const judge = await this.#ask(addresses, targets, endsMs, signal)
-    // A literal address is its own; answers are made in one pass, since there may be ten thousand.
+    // An IP address maps to itself. The results are built in a single pass, because there may be ten thousand.
     return targets.map(({ id, address: name }) => {
       const address = addressOf.get(name)
       return address === undefined ? brokenAnswer(id, unresolved.get(name)) : { id, ...judge(address) }
@@ -104,10 +104,13 @@ export class IcmpProbe implements Probe<IcmpSettings> {
   }
 }
 
-/** Of fping where ping cannot stand in for it. */
+/** The error for an fping that receives nothing when ping cannot replace it. */
 const DEAF = 'fping receives no replies; give it the capability NET_RAW'
 
-/** Canaries first: they are asked even where not all fit. `::1` only where it is needed, since not every host has it. */
+/**
+ * Puts the loopback addresses first, so that they are pinged even if not all addresses fit. `::1` is only added for
+ * IPv6 targets, because not every host has it.
+ */
 function withCanaries(addresses: Set<string>): string[] {
   const [four, six] = CANARIES
   const canaries: string[] = [four]

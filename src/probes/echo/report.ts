@@ -2,32 +2,36 @@ import { isIPv6 } from 'node:net'
 import { formatDuration } from '../../config/values.ts'
 import type { ProbeAnswer } from '../../ports/probe.ts'
 
-/** What a program that sends ICMP echoes reported of the addresses it was given, before it is judged. */
+/** The raw result of fping or ping for a set of addresses. */
 export type EchoReport = {
-  /** Round-trip milliseconds of those that answered. */
+  /** The round-trip time in milliseconds of each address that replied. */
   readonly answeredMs: ReadonlyMap<string, number>
-  /** Those it says did not reply. */
+  /** The addresses that the program reported as not replying. */
   readonly unanswered: ReadonlySet<string>
-  /** Those it could not send to, with the system's words. */
+  /** The addresses that the program could not send to, with the system's error message. */
   readonly unsent: ReadonlyMap<string, string>
-  /** Why its word about silence (and its lack of words) cannot be trusted; undefined where it can. */
+  /** The reason why missing replies or missing output cannot be trusted, or undefined if they can. */
   readonly distrust: string | undefined
-  /** How long silence was waited for. */
+  /** The time that the program waited for a reply. */
   readonly waitedMs: number
-  /** Those there was no room for in the round. */
+  /** The addresses that did not fit in the round. */
   readonly leftOut?: ReadonlySet<string>
 }
 
 export type EchoAnswer = Omit<ProbeAnswer, 'id'>
 
-/** Answer unless we ourselves are in trouble. One each, as the two have sockets of their own. */
+/**
+ * The loopback addresses, which always reply unless there is a local problem. Each address family has its own, because
+ * each uses a separate socket.
+ */
 export const CANARIES = ['127.0.0.1', '::1'] as const
 
 export const isCanary = (address: string) => (CANARIES as readonly string[]).includes(address)
 
 /**
- * Turns a report into answers. An answer counts, whatever else went wrong. Silence counts only where the program ended
- * as it should, said so of this very address, and the loopback address of the same family answered in the same round.
+ * Converts a report into probe results. A reply always counts, whatever else went wrong. A missing reply only counts if
+ * the program exited normally, reported it for this address, and got a reply from the loopback address of the same
+ * family in the same round.
  */
 export function judgeEcho(report: EchoReport): (address: string) => EchoAnswer {
   const { answeredMs, unanswered, unsent, distrust, waitedMs, leftOut } = report
@@ -50,12 +54,15 @@ export function judgeEcho(report: EchoReport): (address: string) => EchoAnswer {
   }
 }
 
-/** Of a round in which nobody could be asked. */
+/** Returns the report of a round in which no address could be pinged. */
 export function nothingKnown(distrust: string): EchoReport {
   return { answeredMs: new Map(), unanswered: new Set(), unsent: new Map(), distrust, waitedMs: 0 }
 }
 
-/** The words of C libraries for what the network itself says; other reasons for not sending are our own trouble. */
+/**
+ * Reports whether a C library error message describes an unreachable network or host. Any other send error is a local
+ * problem.
+ */
 export function isUnreachable(words: string): boolean {
   return /Network is unreachable|No route to host|Host is (down|unreachable)|Network is down/i.test(words)
 }

@@ -3,9 +3,9 @@ import { createServer, type Server } from 'node:net'
 import type { Probe, ProbeAnswer } from '../../ports/probe.ts'
 import { exchange } from './exchange.ts'
 
-/** Something that always answers unless we ourselves are in trouble. */
+/** A self-test target that always responds unless there is a local problem. */
 export interface Canary {
-  /** Undefined where it answered; otherwise a sentence. Never rejects. */
+  /** Returns undefined if the target responded, and otherwise the error. Never rejects. */
   ask(timeoutMs: number, signal: AbortSignal): Promise<string | undefined>
   close(): Promise<void>
 }
@@ -15,8 +15,8 @@ export type OpenCanary = () => Canary
 const MAX_MS = 5_000
 
 /**
- * A canary for probes that connect: a loopback listener of our own, opened at the first question, which greets each
- * connection with one byte. So the question goes the same way as a probe: socket, connect, our own loop, read.
+ * The self-test for connection-based probes. On first use it opens a loopback listener that sends one byte on each
+ * connection. The test therefore takes the same path as a probe: socket, connect, event loop and read.
  */
 export const loopbackCanary: OpenCanary = () => {
   let opening: Promise<Server> | undefined
@@ -55,8 +55,8 @@ function listen(): Promise<Server> {
 }
 
 /**
- * Asks the canary together with each round. Where it does not reply the prober is broken, so the silence of others
- * proves nothing; what did answer is alive all the same.
+ * Runs the self-test alongside each round. If the self-test fails, the prober is broken, so missing replies from other
+ * targets prove nothing. Targets that replied still count as alive.
  */
 export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Probe<Settings> {
   return {

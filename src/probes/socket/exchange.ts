@@ -8,35 +8,37 @@ import { quote, type Reading } from './reading.ts'
 export type SocketAnswer = Omit<ProbeAnswer, 'id'>
 
 export type Exchange = {
-  /** An IP address: names are looked up before. */
+  /** An IP address. The caller resolves names first. */
   readonly address: string
   readonly port: number
   readonly timeoutMs: number
   readonly signal: AbortSignal
-  /** `servername` is the name that the certificate has to be for; without it, the address. */
+  /** `servername` is the name that the certificate must match. It defaults to the address. */
   readonly tls?: { readonly connect: typeof connectTls; readonly pin: Pin; readonly servername?: string }
-  /** Sent once the connection stands. */
+  /** The data to send once the connection is established. */
   readonly request?: string
-  /** Without it an accepted connection is all that is asked. */
+  /** Interprets the response. Without it, the probe only checks that the connection is accepted. */
   readonly read?: (bytes: Buffer) => Reading | undefined
 }
 
-/** More than a status line or a banner can need. */
+/** This is more than any status line or banner needs. */
 const MAX_READ_BYTES = 4096
-/** The network's own word that nothing answers there. Anything else before the connection stands is our own trouble. */
+/**
+ * The errors that mean that the target is unreachable. Any other error before the connection is established is a local
+ * problem.
+ */
 const UNREACHABLE = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENETDOWN', 'ETIMEDOUT'])
 
 /**
- * Connects, sends, reads until `read` is content, and closes. What it concludes, always on the side of not cutting
- * power:
- * - `read` is content: life that proves the userland.
- * - The connection was accepted, and then silence, garbage, a reset, a failed handshake or a wrong certificate: life
- *   that proves the kernel, because something with this address took part in the TCP handshake. An impostor's
- *   certificate proves nothing about the userland of the host that was meant, but nobody should cut the power of an
- *   address that answers.
- * - Connection refused: the kernel's own answer, so life that proves the kernel.
- * - No answer, or the network says unreachable: silence.
- * - Our own side could not even try (EMFILE, EADDRNOTAVAIL, ENOBUFS, EACCES, ...): the probe is broken.
+ * Connects, sends the request, reads until `read` is satisfied, and closes the connection. In doubt, the result favors
+ * not cutting power:
+ * - If `read` is satisfied, userland is alive.
+ * - If the connection is accepted but followed by no data, garbage, a reset, a failed handshake or a wrong certificate,
+ * the kernel is alive, because something at this address completed the TCP handshake. A wrong certificate proves
+ * nothing about the intended host's userland, but an address that responds must not lose power.
+ * - If the connection is refused, the kernel is alive, because it sent the refusal.
+ * - If there is no reply or the target is unreachable, the host is not responding.
+ * - If the attempt fails locally (EMFILE, EADDRNOTAVAIL, ENOBUFS, EACCES, ...), the probe is broken.
  */
 export function exchange(request: Exchange): Promise<SocketAnswer> {
   const startedMs = performance.now()
@@ -55,7 +57,8 @@ function open({ address, port, tls }: Exchange): Socket | TLSSocket {
     host: address,
     port,
     secureContext: tls.pin.context,
-    // The pin decides, after the handshake, so that a refusal is told apart from a handshake that failed.
+    // The pin is checked after the handshake, so that a rejected certificate can be distinguished from a failed
+    // handshake.
     rejectUnauthorized: false,
     ...(tls.servername === undefined ? {} : { servername: tls.servername }),
   })
@@ -78,7 +81,8 @@ class RunningExchange {
     this.#request = request
     this.#socket = socket
     this.#conclude = conclude
-    // Where our own loop was held up, answers may lie unread in the kernel: they are read before silence is concluded.
+    // If the event loop was blocked, replies may be waiting unread in the kernel. They are read before the timeout is
+    // reported.
     this.#timer = setTimeout(() => setImmediate(() => this.#late()), request.timeoutMs)
   }
 
@@ -132,7 +136,7 @@ class RunningExchange {
   }
 
   #closed(): void {
-    // Not before it was accepted: then an error says more, and has come first.
+    // If the connection was never accepted, an error event has already reported the cause.
     if (!this.#accepted) return
     if (this.#bytes) this.#kernel(`it said only ${quote(this.#bytes)} and closed the connection`)
     else this.#kernel('it accepted the connection and closed it without an answer')
@@ -155,7 +159,7 @@ class RunningExchange {
     clearTimeout(this.#timer)
     this.#request.signal.removeEventListener('abort', this.#onAbort)
     this.#socket.removeAllListeners()
-    // What fails from here on has been concluded already.
+    // The result is final, so later errors are ignored.
     this.#socket.on('error', () => {})
     this.#socket.destroy()
     this.#conclude(answer)

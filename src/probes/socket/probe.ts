@@ -4,7 +4,7 @@ import { createResolver } from '../resolve.ts'
 import { loopbackCanary, withCanary } from './canary.ts'
 import { type Ask, socketRound } from './round.ts'
 
-/** A probe that asks each target over a connection of its own, with the loopback canary in each round. */
+/** Creates a probe that opens one connection per target and runs the loopback self-test in each round. */
 export function socketProbe<Settings extends { readonly timeout: number }>(
   kind: string,
   { resolve = createResolver(), openCanary = loopbackCanary }: ProbeDeps = {},

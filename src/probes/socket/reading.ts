@@ -1,10 +1,13 @@
 import { isIPv6 } from 'node:net'
 import { z } from 'zod'
 
-/** What the bytes so far say: `ok` is the answer that was hoped for; undefined asks for more bytes. */
+/**
+ * The interpretation of the bytes received so far. `ok` means that they are the expected response. A reader returns
+ * undefined if it needs more bytes.
+ */
 export type Reading = { readonly ok: boolean; readonly detail: string }
 
-/** A stranger's bytes, short and printable, for a sentence. */
+/** Formats untrusted bytes as a short, printable quotation for a message. */
 export function quote(bytes: Buffer): string {
   const shown = bytes
     .subarray(0, 40)
@@ -16,7 +19,7 @@ export function quote(bytes: Buffer): string {
 const STATUS_LINE = /^HTTP\/\d(?:\.\d)? (\d{3})(?: |\r?$)/
 const MAX_LINE_BYTES = 1024
 
-/** The path that is asked for. No blanks or control characters, which would make another request of it. */
+/** The schema of the request path. It rejects spaces and control characters, which would change the request. */
 export const path = () =>
   z
     .string()
@@ -24,13 +27,16 @@ export const path = () =>
     .default('/')
     .describe('The path to ask for. Any answer counts, 401 and 501 too.')
 
-/** The smallest request that HTTP/1.1 servers answer, and close the connection after. */
+/** Builds the smallest HTTP/1.1 request that makes a server respond and then close the connection. */
 export function httpRequest(address: string, port: number, requestPath: string): string {
   const host = isIPv6(address) ? `[${address}]` : address
   return `GET ${requestPath} HTTP/1.1\r\nHost: ${host}:${port}\r\nUser-Agent: proxmox-watchdog\r\nConnection: close\r\n\r\n`
 }
 
-/** Whole status line of any code: the answer. Something else: not HTTP. Undefined: the line is not complete yet. */
+/**
+ * Accepts a complete status line with any status code and rejects anything that is not HTTP. Returns undefined if the
+ * line is still incomplete.
+ */
 export function readStatusLine(bytes: Buffer): Reading | undefined {
   const end = bytes.indexOf(0x0a)
   if (end === -1 && bytes.length < MAX_LINE_BYTES) {

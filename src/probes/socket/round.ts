@@ -10,14 +10,17 @@ export type Ask<Settings> = (
   signal: AbortSignal,
 ) => Promise<SocketAnswer>
 
-/** Answering hosts are through quickly with this, and few handshakes at once hold little memory and our loop not at all. */
+/**
+ * This concurrency is enough for responsive hosts, and so few handshakes use little memory and do not block the event
+ * loop.
+ */
 const USUALLY_AT_ONCE = 32
-/** Kept of the deadline for ourselves. */
+/** The part of the deadline that is reserved for processing the results. */
 const SLACK_MS = 100
 
 /**
- * How many to ask at once so that all `count` are asked within `leftMs`, even where every one of them hangs for its
- * whole `timeoutMs`; no fewer than `usually`.
+ * Returns the concurrency needed to probe `count` targets within `leftMs`, even if each one takes its full `timeoutMs`.
+ * The result is at least `usually`, unless there are fewer targets.
  */
 export function atOnce(count: number, timeoutMs: number, leftMs: number, usually = USUALLY_AT_ONCE): number {
   const waves = Math.max(1, Math.floor(leftMs / timeoutMs))
@@ -25,9 +28,9 @@ export function atOnce(count: number, timeoutMs: number, leftMs: number, usually
 }
 
 /**
- * Asks every target once, and ends within `deadlineMs`. It begins with a few at once and goes wider only when the pace
- * would not do: hosts that hang cost nothing but their timeout, so a site where most of them hang gets as many at once
- * as it takes.
+ * Probes every target once within `deadlineMs`. It starts with low concurrency and raises it only if the round would
+ * not finish in time. A hanging host costs nothing but its timeout, so the concurrency grows as far as needed if most
+ * hosts hang.
  */
 export async function socketRound<Settings extends { readonly timeout: number }>(
   targets: readonly ProbeTarget<Settings>[],
@@ -58,14 +61,15 @@ export async function socketRound<Settings extends { readonly timeout: number }>
     const asked = targets.length - left - before
     before += asked
     const paceMs = asked === 0 ? Number.POSITIVE_INFINITY : (left / asked) * lookEveryMs
-    // One wave of hanging hosts has to fit in after those that answer, at any time.
+    // There must always be enough time left for one batch of hanging hosts after the responsive ones.
     if (left > 0 && paceMs > leftMs - longestMs) widenTo(workers.length + atOnce(left, longestMs, leftMs, 0))
   }
-  // With time for two waves a quarter of one may be spent on finding out; with less, all go at once.
+  // If two full timeouts fit, a quarter of one can be spent measuring the rate. Otherwise all targets are probed at
+  // once.
   widenTo(deadlineMs - SLACK_MS < 2 * longestMs ? targets.length : Math.min(targets.length, USUALLY_AT_ONCE))
   const timer = setInterval(widen, lookEveryMs)
   try {
-    // Again where more of them were begun meanwhile.
+    // The loop repeats if more workers were started in the meantime.
     while (answers.length < targets.length) await Promise.all(workers)
   } finally {
     clearInterval(timer)
@@ -99,7 +103,7 @@ async function askOne<Settings extends { readonly timeout: number }>(
   const timeoutMs = giveUpMs - performance.now()
   if (timeoutMs <= 0) return broken('the round left no time to ask')
   const answer = await ask(target, address, timeoutMs, signal)
-  // A host that was given less than half of its time has not been asked fairly: its silence says nothing.
+  // A missing reply proves nothing if the host was given less than half of its timeout.
   const fair = timeoutMs >= target.settings.timeout / 2
   return answer.says === 'silence' && !fair ? broken(`the round left too little time (${answer.detail})`) : answer
 }

@@ -25,11 +25,11 @@ const WHAT = 'The alerts cannot be written'
 
 type Settings = {
   readonly wallMs: () => number
-  /** Called for every row that could not be used, once it was moved to the quarantine. */
+  /** Called for every unreadable row after it has been moved to the quarantine table. */
   readonly onUnreadable: (row: UnreadableAlert) => void
 }
 
-/** The alert path's rows in the file of the state, through its one writer. Construction throws SQLite's error. */
+/** Stores the alert tables in the state database, through its single writer. The constructor throws SQLite errors. */
 export class SqliteAlertStore implements AlertStore {
   readonly #writer: Writer
   readonly #sql: AlertSql
@@ -57,13 +57,13 @@ export class SqliteAlertStore implements AlertStore {
     return Promise.resolve(failure('invalid', `${WHAT}: one is malformed (${reason}).`))
   }
 
-  /** Adds to the inbox inside the caller's transaction. `json` is that of `encodeIncoming`. */
+  /** Adds a row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
   append(json: string, receivedMs: number): void {
     putIntoInbox(this.#sql, json, receivedMs)
   }
 
   transact<T>(work: (rows: AlertRows) => T): Transacted<T> {
-    // Of a transaction that did not come to its end.
+    // Discard the rows that a failed transaction left in the list.
     this.#sql.takeMoved()
     const written = this.#writer.write(WHAT, () => work(this.#rows))
     if (written.ok) for (const row of this.#sql.takeMoved()) this.#onUnreadable(row)
@@ -90,7 +90,7 @@ export class SqliteAlertStore implements AlertStore {
     return this.#read({}, () => oldestWaiting(this.#sql))
   }
 
-  /** Writes what waits: nobody who called before the end is left without an answer. */
+  /** Writes all pending rows, so that every caller gets a result before the store closes. */
   flush(): void {
     this.#group.flush()
   }
@@ -100,7 +100,7 @@ export class SqliteAlertStore implements AlertStore {
     return written.ok ? { ok: true } : written
   }
 
-  /** These are for looking at: a disk that fails has its word where something is written. */
+  /** Runs a read-only query and returns `otherwise` if it fails. Disk failures are reported when a write fails. */
   #read<T>(otherwise: T, read: () => T): T {
     if (this.#writer.closed) return otherwise
     try {
@@ -111,7 +111,10 @@ export class SqliteAlertStore implements AlertStore {
   }
 }
 
-/** Every row of the alert path. Throws SQLite's error, which the transaction around it answers. */
+/**
+ * Combines the accessors of all alert tables. They throw SQLite errors, which the enclosing transaction returns as
+ * failures.
+ */
 function alertRows(sql: AlertSql): AlertRows {
   return {
     ...inboxRows(sql),
@@ -128,10 +131,13 @@ function alertRows(sql: AlertSql): AlertRows {
   }
 }
 
-/** Looking further would cost more than it could show: by then the first of them is long overdue. */
+/** The maximum number of deliveries to scan. With a longer queue, the oldest is long overdue anyway. */
 const MAX_LOOKED_AT = 2_000
 
-/** What has waited longest, in the inbox and among critical messages that no channel has taken yet. */
+/**
+ * Returns the creation times of the oldest inbox row and of the oldest critical message that no channel has accepted
+ * yet.
+ */
 export function oldestWaiting(sql: AlertSql): OldestWaiting {
   const inboxMs = sql.number('select received_ms from inbox where id > 0 order by id limit 1')
   const queued = oldestCritical(sql, 'queued')
@@ -141,7 +147,7 @@ export function oldestWaiting(sql: AlertSql): OldestWaiting {
 }
 
 function oldestCritical(sql: AlertSql, state: 'queued' | 'sending'): number | undefined {
-  // What is being sent is never more than one a channel.
+  // At most one delivery per channel is being sent, so the general index is enough for that state.
   const index = state === 'queued' ? 'delivery_critical' : 'delivery_by_state'
   return sql.number(
     `select created_ms from (

@@ -23,7 +23,7 @@ import {
 
 const INSERT_EVENT = insertInto('delivery_event', ['delivery', 'channel', 'incident', 'kind', 'at_ms', 'key'])
 
-/** From one channel to the next: the deliveries of one are never counted to find another. */
+/** This query skips from one channel to the next in the index, without scanning their deliveries. */
 const NEXT_CHANNEL = 'select min(channel) as channel from delivery where channel > ?'
 const COUNT = 'select count(*) from delivery where channel = ? and state = ?'
 const OLDEST = 'select created_ms from delivery where channel = ? and state = ? order by id limit 1'
@@ -58,14 +58,14 @@ export function deliveryRows(sql: AlertSql): DeliveryRows {
   }
 }
 
-/** Those whose key the channel neither has nor had, each key once. */
+/** Returns the events whose key the channel has never been given, without duplicates. */
 function unknownTo(sql: AlertSql, channel: string, events: readonly AlertEvent[]): readonly AlertEvent[] {
   const byKey = new Map(events.toReversed().map((event) => [event.key, event]))
   const known = (key: string) => sql.row('select 1 from delivery_event where key = ? and channel = ?', key, channel)
   return events.filter((event) => byKey.get(event.key) === event && known(event.key) === undefined)
 }
 
-/** Newest first. Each state by itself is a walk along an index, and all of them together are sorted here. */
+/** Lists deliveries, newest first. Each state is read with its own index scan, and the results are merged here. */
 export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly Delivery[] {
   const limit = page(query.limit)
   const before = query.beforeId ?? Number.MAX_SAFE_INTEGER
@@ -91,7 +91,7 @@ export function listDeliveries(sql: AlertSql, query: DeliveryQuery): readonly De
     .slice(0, limit)
 }
 
-/** Those of one incident are few; what else is asked of them is looked at one by one. */
+/** Lists the deliveries of one incident. There are few, so the other filters need no index. */
 function deliveriesAbout(sql: AlertSql, incident: number, query: DeliveryQuery): readonly Delivery[] {
   const { channel = null, states = DELIVERY_STATES, beforeId = Number.MAX_SAFE_INTEGER } = query
   return sql
@@ -107,7 +107,10 @@ function deliveriesAbout(sql: AlertSql, incident: number, query: DeliveryQuery):
     .map(deliveryOf)
 }
 
-/** One row a channel that was ever given anything, by name. What is being sent has not left the queue yet. */
+/**
+ * Returns the queue of every channel that has any delivery, sorted by name. Deliveries that are being sent count as
+ * queued.
+ */
 export function channelQueues(sql: AlertSql): readonly ChannelQueue[] {
   const channels: string[] = []
   for (let last = ''; ; ) {
@@ -198,7 +201,10 @@ function nextDeliveryMs(sql: AlertSql, channel: string): number | undefined {
   return earliest.reduce((a, b) => (a === undefined || (b !== undefined && b < a) ? b : a))
 }
 
-/** The rows stay: the channel must not be given their keys again, and where a key stands depends on who covers it. */
+/**
+ * Marks events as covered by another delivery. The rows are kept, because the channel must not get their keys again and
+ * because their state now follows the covering delivery.
+ */
 function removeDeliveryEvents(sql: AlertSql, delivery: number, incidents: readonly number[], into = 0): number {
   const about = idList(incidents)
   sql.run(
@@ -228,8 +234,8 @@ function keyOn(sql: AlertSql, channel: string, key: string): Delivery['state'] |
 }
 
 /**
- * The answer to the other relay, so in doubt `unknown`: it then delivers, too. A dead letter is not on its way, and one
- * that was dropped was left to somebody else.
+ * Returns the state of a key for the other relay. In doubt it is `unknown`, so that the other relay delivers the event
+ * too. That includes dead letters and dropped deliveries.
  */
 function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' {
   const states = sql
@@ -250,7 +256,7 @@ function keyState(sql: AlertSql, key: string): 'delivered' | 'held' | 'unknown' 
   return waits === undefined ? 'unknown' : 'held'
 }
 
-/** What a delivery is for never changes. */
+/** The columns that never change after a delivery is created. */
 const FIXED = ['notification', 'channel', 'receiver', 'created_ms']
 const CHANGING = [
   'step',
@@ -272,13 +278,16 @@ const CHANGING = [
 const INSERT_DELIVERY = insertInto('delivery', [...FIXED, ...CHANGING])
 const UPDATE_DELIVERY = update('delivery', CHANGING)
 
-/** For `INSERT_DELIVERY`. One that is due when it is made does not wait. */
+/** Returns the values for `INSERT_DELIVERY`. A delivery that is due at once is not marked as waiting. */
 function newDelivery(delivery: Fresh<Delivery>): SQLInputValue[] {
   const { notification, channel, receiver, createdMs, dueMs } = delivery
   return [notification, channel, receiver, createdMs, ...changing(delivery, dueMs > createdMs)]
 }
 
-/** For `UPDATE_DELIVERY`, with the id. Looking for what is due finds out whether it waits. */
+/**
+ * Returns the values for `UPDATE_DELIVERY`, including the ID. The row is marked as waiting until the next query finds
+ * it due.
+ */
 function changedDelivery(delivery: Delivery): SQLInputValue[] {
   return [...changing(delivery, true), delivery.id]
 }

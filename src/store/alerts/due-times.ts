@@ -1,7 +1,7 @@
 import type { AlertRows, MaxAhead } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
-/** Each walks to the end of an index. */
+/** Each of these queries reads only one end of an index. */
 const NEXT = [
   'select min(due_ms) from held_group',
   `select min(next_step_ms) from notification indexed by notification_due where state = 'open' and next_step_ms is not null`,
@@ -14,7 +14,7 @@ const NEXT_AFTER = [
 ]
 
 type Clamp = readonly [what: keyof MaxAhead, statement: string]
-/** What can be due too far ahead. The end of a silence can rightly be any time away, and an expiry does no harm there. */
+/** The due times that are clamped. Silences may legitimately end at any time, and a late expiry does no harm. */
 const CLAMPED: readonly Clamp[] = [
   ['stepMs', `update notification set next_step_ms = ? where state = 'open' and next_step_ms > ?`],
   ['reminderMs', `update incident set remind_at_ms = ? where status = 'firing' and remind_at_ms > ?`],
@@ -25,7 +25,7 @@ const CLAMPED_HELD: readonly Clamp[] = [
   ['quietMs', `update held set due_ms = ? where due_ms > ? and why = 'quiet-hours'`],
 ]
 
-/** Times by the clock of this machine. */
+/** The columns that hold times from this machine's clock. */
 const OURS = {
   inbox: ['received_ms'],
   incident: ['updated_ms', 'made_ms', 'acknowledged_ms', 'muted_since_ms', 'remind_at_ms'],
@@ -38,10 +38,13 @@ const OURS = {
   delivery_event: ['at_ms'],
   message: ['at_ms'],
 } as const
-/** What was decided here says by this machine's clock when it began; a hook brings its sender's times. */
+/**
+ * Selects the incidents whose start and end times come from this machine's clock. Alerts from a webhook carry the
+ * sender's times.
+ */
 const DECIDED_HERE = `source in ('own', 'deadman', 'drill', 'test')`
 
-/** Of rows that were there before: what waits for a time that may have been set by the clock that stood ahead. */
+/** Shifts the due times of rows that predate this process, because they may have been set while the clock was ahead. */
 const WAITED_FOR = {
   notification: `update notification set next_step_ms = next_step_ms + ? where state = 'open' and next_step_ms >= ? and id <= ?`,
   incident: `update incident set remind_at_ms = remind_at_ms + ? where status = 'firing' and remind_at_ms >= ? and id <= ?`,
@@ -69,8 +72,8 @@ export function dueTimeRows(sql: AlertSql): Pick<AlertRows, 'nextDueMs' | 'shift
 type Table = keyof typeof OURS
 
 /**
- * The last row of each table when the state was opened. A clock is seen to jump only while we run, so what came later was
- * written by it, whatever years the two clocks stand apart, and what was there before was not.
+ * Returns the last ID of each table at the time the state was opened. A clock jump is only detected while the process
+ * runs, so these IDs separate the rows that it wrote from older ones, however large the jump is.
  */
 function lastIds(sql: AlertSql): Readonly<Record<Table, number>> {
   const last = Object.keys(OURS).map((table) => [table, sql.number(`select max(id) from ${table}`) ?? 0])

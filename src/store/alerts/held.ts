@@ -57,8 +57,8 @@ function knowsEvent(sql: AlertSql, receiver: string, key: string): boolean {
 }
 
 /**
- * Whole groups, as many as fit into `limit`; only one that is larger than that by itself comes in parts. Of groups that
- * are equally loud the one goes first that has been due the longest.
+ * Returns as many whole groups as fit into `limit`. A group is only split if it exceeds the limit by itself. Among
+ * groups of equal severity, the one that has been due the longest comes first.
  */
 function dueHeld(sql: AlertSql, nowMs: number, limit: number): readonly HeldEvent[] {
   const events: HeldEvent[] = []
@@ -73,7 +73,9 @@ function dueHeld(sql: AlertSql, nowMs: number, limit: number): readonly HeldEven
   return events
 }
 
-/** Read before any of them is touched. Each has an event, so that more than `limit` are never needed. */
+/**
+ * Reads the due groups before any is modified. Each has at least one event, so no more than `limit` groups are needed.
+ */
 function dueGroups(sql: AlertSql, nowMs: number, limit: number): readonly Group[] {
   return URGENCIES.flatMap((_, urgency) =>
     sql.rows(
@@ -91,7 +93,7 @@ function eventsOf(sql: AlertSql, { receiver, group }: Group, limit: number): Hel
     .map(heldEventOf)
 }
 
-/** Rebuilds the row of a group from what it holds. */
+/** Rebuilds the summary row of a group from its events. */
 function sumUp(sql: AlertSql, { receiver, group }: Group): void {
   sql.run('delete from held_group where receiver = ? and group_key = ?', receiver, group)
   sql.run(

@@ -6,7 +6,7 @@ import type { AlertRows, InboxRow } from '../../ports/alert-store.ts'
 import type { CommitOutcome } from '../../ports/journal.ts'
 import { type AlertSql, idList, isTextRecord, page, parsed, type Row, type Unreadable } from './sql.ts'
 
-/** Adds one row to the inbox, inside the caller's transaction. `json` is that of `encodeIncoming`. */
+/** Adds one row to the inbox inside the caller's transaction. `json` must come from `encodeIncoming`. */
 export function putIntoInbox(sql: AlertSql, json: string, receivedMs: number): void {
   sql.run('insert into inbox (received_ms, incoming) values (?, ?)', receivedMs, json)
 }
@@ -31,7 +31,7 @@ function inboxRow(row: Row): InboxRow | Unreadable {
   return { id: row.id as number, receivedMs: row.received_ms as number, incoming: decoded.incoming }
 }
 
-/** What the dispatcher reads without asking. Loose: fields that are not named here are kept as they are. */
+/** These schemas check the fields that the dispatcher relies on. Unknown fields are preserved. */
 const labels = z.custom<Labels>(isTextRecord)
 const incomingSchema = z
   .array(
@@ -61,11 +61,11 @@ const incomingSchema = z
   )
   .readonly()
 
-/** The type checker's word that nothing the core can make is refused here. */
+/** A compile-time check that the schema accepts every value that the core can produce. */
 const nothingRefused: readonly Incoming[] extends z.input<typeof incomingSchema> ? true : false = true
 void nothingRefused
 
-/** As one row of the inbox. What could not be read back is refused before it is acknowledged. */
+/** Encodes alerts as one inbox row. Data that could not be read back is rejected before it is acknowledged. */
 export function encodeIncoming(
   together: readonly Incoming[],
 ): { readonly json: string } | { readonly invalid: string } {
@@ -74,7 +74,7 @@ export function encodeIncoming(
   try {
     return { json: JSON.stringify(together) }
   } catch (error) {
-    // Nested too deeply, or not JSON at all.
+    // The value is nested too deeply or cannot be serialized as JSON.
     return { invalid: error instanceof Error ? error.message : String(error) }
   }
 }
@@ -91,23 +91,23 @@ function troubleWith(value: unknown): string | undefined {
   return issue === undefined ? undefined : `${issue.path.join('.')}: ${issue.message}`
 }
 
-/** One caller's row, until it is on disk. */
+/** A row that is waiting to be written, with the callback of its caller. */
 type Waiting = {
   readonly json: string
   readonly receivedMs: number
   readonly answer: (outcome: CommitOutcome) => void
 }
 
-/** One transaction takes at most this much, so that a commit of the engine never stands behind a long one. */
+/** The size of a transaction is limited, so that the engine's commits never wait behind a long one. */
 const MAX_ROWS = 1_000
 const MAX_CHARACTERS = 4_000_000
-/** Beyond this callers are refused at once: who cannot be written soon had better try again than hang. */
+/** Beyond these limits, callers are rejected at once, because a retry is better than a long wait. */
 const MAX_WAITING_ROWS = 10_000
 const MAX_WAITING_CHARACTERS = 64_000_000
 
 /**
- * Writes what callers bring in one turn of the loop in one transaction: a sync of the disk each would hold all of them
- * to a few thousand a second. Every caller is answered once its row is on disk, or with why it is not.
+ * Writes all rows that arrive in one event loop iteration in a single transaction. One disk sync per row would limit
+ * the rate to a few thousand per second. Each caller gets a result once its row is on disk or the write has failed.
  */
 export class GroupCommit {
   readonly #write: (rows: readonly Waiting[]) => CommitOutcome
@@ -131,7 +131,7 @@ export class GroupCommit {
     return promise
   }
 
-  /** Writes everything that waits, now. */
+  /** Writes all pending rows immediately. */
   flush(): void {
     while (this.#waiting.length > 0) this.#writeGroup()
   }

@@ -110,7 +110,7 @@ export function incidentRows(sql: AlertSql): IncidentRows {
   }
 }
 
-/** Newest first. */
+/** Lists incidents, newest first. */
 export function listIncidents(sql: AlertSql, { status, limit, beforeId }: IncidentQuery): readonly Incident[] {
   const before = beforeId ?? Number.MAX_SAFE_INTEGER
   return status === undefined
@@ -203,7 +203,7 @@ function mutedOf(row: Row): Incident['muted'] {
   }
 }
 
-/** An incident that goes on for years keeps only its newest lines. */
+/** The timeline of a long-running incident keeps only this many of its newest entries. */
 const MAX_LINES = 1_000
 const TIMELINE_KINDS: readonly TimelineKind[] = [
   'fired',

@@ -1,7 +1,7 @@
 import type { AlertRows, ShownMessage } from '../../ports/alert-store.ts'
 import type { AlertSql } from './sql.ts'
 
-/** A message that was posted again is the one of its incident, though an older one shows it, too. */
+/** Returns the accessors for posted messages. If several messages show an incident, the newest one counts. */
 export function messageRows(sql: AlertSql): Pick<AlertRows, 'messageOf' | 'putMessage' | 'forgetMessage'> {
   return {
     messageOf: (channel, incident) => messageOf(sql, channel, incident),

@@ -4,33 +4,41 @@ import type { Writer, Written } from '../writer.ts'
 import { AlertSql, idList } from './sql.ts'
 
 export type AlertLimits = {
-  /** What is over and older than this is removed. */
+  /** Finished rows older than this are removed. */
   readonly retentionMs: number
-  /** Of incidents, notifications, deliveries and messages, of each: of more than this the oldest that are over go. */
+  /**
+   * The row limit for each of incidents, notifications, deliveries and messages. Above it, the oldest finished rows are
+   * removed.
+   */
   readonly maxAlerts: number
 }
 
 export const DEFAULT_MAX_ALERTS = 200_000
 
-/** One transaction removes at most this many rows of a kind, with what belongs to them: a few milliseconds. */
+/**
+ * One transaction removes at most this many rows of a kind, with their dependent rows. That takes a few milliseconds.
+ */
 const BATCH = 100
 const MAX_BATCHES = 10
 
 type Pruned = { readonly removed: number; readonly more: boolean }
-/** The lowest ids that stay: whatever the age, and for those that are old. */
+/** The lowest IDs to keep under the count limit and under the age limit. */
 type KeepFrom = { readonly byCount: number; readonly byAge: number }
 
 /**
- * Keeps the alerts within their limits, a few batches a call. Only what is over is ever removed. With the clocks the same
- * care is taken as with the event history (`Retention`): ages count once the clock has run evenly, and only among the
- * oldest rows, up to the first that was made within the limit.
+ * Enforces the retention limits for alerts, a few batches per call. Only finished rows are removed. As in the event
+ * history (`Retention`), age only counts once the clock has been stable, and only for rows before the first one that
+ * was created within the limit.
  */
 export class AlertRetention {
   readonly #writer: Writer
   readonly #sql: AlertSql
   readonly #limits: AlertLimits
   readonly #clock = new EvenClock()
-  /** What was too old once stays so while the clock runs evenly: looking goes on from there. */
+  /**
+   * The first row of each table that was still within the age limit. The next scan resumes there as long as the clock
+   * stays stable.
+   */
   readonly #firstYoung = new Map<string, number>()
 
   constructor(writer: Writer, limits: AlertLimits) {
@@ -39,7 +47,10 @@ export class AlertRetention {
     this.#limits = limits
   }
 
-  /** `more`: rows remain to be removed at the next call. Whole batches stay removed where a later one fails. */
+  /**
+   * Removes old rows. `more` is true if rows remain for the next call. Committed batches stay removed if a later one
+   * fails.
+   */
   prune(now: At): Written<Pruned> {
     const even = this.#clock.isEven(now)
     const all = { removed: 0, more: false }
@@ -108,7 +119,10 @@ export class AlertRetention {
     this.#sql.run(`delete from ${table} where id ${these}`, list)
   }
 
-  /** Few, and over by themselves: one that was made while the clock stood wrong is no loss. */
+  /**
+   * Removes old silences by age alone. There are few, and an expired one is no loss even if it was created while the
+   * clock was wrong.
+   */
   #pruneSilences(now: At, even: boolean): Written<Pruned> {
     if (!even) return { ok: true, value: { removed: 0, more: false } }
     const written = this.#writer.write('Old silences cannot be removed', () =>
@@ -122,27 +136,27 @@ export class AlertRetention {
   }
 }
 
-/** One kind of rows that is removed when it is over and old, and what goes with it. */
+/** Describes a table whose old, finished rows are removed along with their dependent rows. */
 type Kind = {
   readonly table: string
-  /** When a row was made. With the ids this says in which order they came, whatever the clocks said. */
+  /** The column with the creation time. The IDs give the true order of the rows even if the clock was wrong. */
   readonly madeMs: string
-  /** When it was last of use. */
+  /** The SQL expression for the time at which a row was last used. */
   readonly lastMs: string
-  /** What is not over stays, whatever its age and number. */
+  /** The SQL condition for a finished row. Other rows are kept regardless of age and count. */
   readonly over: string
-  /** Rows that belong to it. */
+  /** The dependent table whose rows are removed too. */
   readonly along?: { readonly table: string; readonly column: string }
 }
 
-/** The record that a channel or a receiver knows of an alert stays as long as that fires. */
+/** The record that a channel or receiver was notified of an alert is kept as long as the alert fires. */
 const knownFiring = (table: string, of: string) =>
   `exists (
      select 1 from ${table} join incident on incident.id = ${table}.incident
      where ${table}.${of} = ${of}.id and ${table}.kind in ('firing', 'escalated') and incident.status = 'firing'
    )`
 
-/** In this order: an incident goes after the deliveries that may still be replayed. */
+/** The order matters, because an incident is only removed after the deliveries that could still be replayed. */
 const KINDS: readonly Kind[] = [
   {
     table: 'delivery',

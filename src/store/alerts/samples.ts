@@ -14,7 +14,7 @@ import { Writer } from '../writer.ts'
 import { SqliteAlertStore } from './alert-store.ts'
 import type { UnreadableAlert } from './sql.ts'
 
-/** Records for the tests of the alert path's rows. */
+/** Builds an incoming alert for the tests of the alert tables. */
 export function alertUpdate(name = 'HostDown', more: Partial<AlertUpdate> = {}): AlertUpdate {
   return {
     kind: 'alert',
@@ -99,7 +99,7 @@ export function delivery(more: Partial<Delivery> = {}): Fresh<Delivery> {
   }
 }
 
-/** What `work` answers, where nothing may go wrong. */
+/** Runs `work` in a transaction and returns its result. Throws if the transaction fails. */
 export function within<T>(alerts: AlertStore, work: (rows: AlertRows) => T): T {
   const done = alerts.transact(work)
   if (!done.ok) throw new Error(done.sentence)
@@ -110,11 +110,11 @@ export type AlertsInMemory = {
   readonly database: DatabaseSync
   readonly writer: Writer
   readonly alerts: SqliteAlertStore
-  /** What was moved to the quarantine. */
+  /** The rows that were moved to the quarantine table. */
   readonly unreadable: UnreadableAlert[]
 }
 
-/** The real rows in a real SQLite, without a disk. */
+/** Opens the real alert store on an in-memory SQLite database. */
 export function alertsInMemory(): AlertsInMemory {
   const database = new DatabaseSync(':memory:')
   const migrated = migrate(database, shippedMigrations())
@@ -122,7 +122,7 @@ export function alertsInMemory(): AlertsInMemory {
   return { database, ...alertsOn(database) }
 }
 
-/** As the next process finds it: what was there before is known to have been. */
+/** Opens a new alert store on an existing database, as a restarted process would. */
 export function alertsOn(database: DatabaseSync): Omit<AlertsInMemory, 'database'> {
   const unreadable: UnreadableAlert[] = []
   const writer = new Writer(database, 'in memory')

@@ -8,7 +8,7 @@ const COLUMNS = ['matchers', 'starts_ms', 'ends_ms', 'made_by', 'comment']
 const INSERT = insertInto('silence', COLUMNS)
 const UPDATE = update('silence', COLUMNS)
 
-/** A silence has ended at its end: it is not one of those any more. */
+/** Returns the accessors for silences. A silence is no longer listed from the moment of its end time. */
 export function silenceRows(sql: AlertSql): Pick<AlertRows, 'silences' | 'insertSilence' | 'updateSilence'> {
   return {
     silences: (nowMs) =>

@@ -3,10 +3,10 @@ import { ALERT_EVENT_KINDS, type AlertEvent } from '../../core/alert-catalog/typ
 import { isRecord } from '../../core/json.ts'
 import { append } from '../../core/long-lists.ts'
 
-/** A row of the alert path that could not be used and was moved to the table `quarantine`. */
+/** An unreadable row of an alert table that was moved to the `quarantine` table. */
 export type UnreadableAlert = { readonly table: string; readonly id: number; readonly reason: string }
 
-/** The statements of the alert path, prepared once each. Everything throws SQLite's error. */
+/** Runs the SQL statements of the alert path and caches their prepared form. All methods throw SQLite errors. */
 export class AlertSql {
   readonly #database: DatabaseSync
   readonly #wallMs: () => number
@@ -18,12 +18,12 @@ export class AlertSql {
     this.#wallMs = wallMs
   }
 
-  /** Answers how many rows changed. */
+  /** Runs a statement and returns the number of changed rows. */
   run(sql: string, ...values: SQLInputValue[]): number {
     return Number(this.#writing(sql).run(...values).changes)
   }
 
-  /** Answers the id of the new row. */
+  /** Runs an insert and returns the ID of the new row. */
   insert(sql: string, ...values: SQLInputValue[]): number {
     return Number(this.#writing(sql).run(...values).lastInsertRowid)
   }
@@ -36,7 +36,7 @@ export class AlertSql {
     return this.#prepared(sql).all(...values)
   }
 
-  /** The one number that a query answers; undefined where it is null or there is no row. */
+  /** Returns the single number that a query selects, or undefined if it is null or there is no row. */
   number(sql: string, ...values: SQLInputValue[]): number | undefined {
     const row = this.row(sql, ...values)
     const value = row === undefined ? undefined : Object.values(row)[0]
@@ -44,8 +44,8 @@ export class AlertSql {
   }
 
   /**
-   * The rows of `table` that a query answers, each by `read`. One that cannot be read must not stop the path: within a
-   * transaction it is moved to the quarantine, and the query is asked again, so that a page is as long as it can be.
+   * Runs a query on `table` and decodes each row with `read`. An unreadable row must not block alerting, so it is
+   * skipped. Inside a transaction it is also quarantined, and the query is repeated to fill the page.
    */
   readable<T extends object>(
     table: string,
@@ -66,7 +66,7 @@ export class AlertSql {
     }
   }
 
-  /** What was moved to the quarantine since this was last asked. */
+  /** Returns the rows that were quarantined since the last call. */
   takeMoved(): readonly UnreadableAlert[] {
     const moved = this.#moved
     this.#moved = []
@@ -81,7 +81,10 @@ export class AlertSql {
     append(this.#moved, rows)
   }
 
-  /** After an error SQLite may have ended the transaction by itself: what followed would be written on its own. */
+  /**
+   * Checks that a transaction is open. SQLite may end it after an error, and later statements would then be committed
+   * one by one.
+   */
   #writing(sql: string): StatementSync {
     if (!this.#database.isTransaction) throw new Error('Rows of the alert path are written within a transaction only.')
     return this.#prepared(sql)
@@ -96,20 +99,20 @@ export class AlertSql {
   }
 }
 
-/** A row as SQLite answers it, by column. */
+/** A row as SQLite returns it, keyed by column name. */
 export type Row = Readonly<Record<string, SQLOutputValue>>
 
-/** A row that cannot be used, and why. */
+/** The reason why a row cannot be decoded. */
 export type Unreadable = { readonly unreadable: string }
 
-/** No list is longer, whatever was asked for. */
+/** The maximum length of any list, regardless of the requested limit. */
 const MAX_PAGE = 10_000
 
 export function page(limit: number): number {
   return Math.max(0, Math.min(Math.trunc(limit), MAX_PAGE))
 }
 
-/** For `in (select value from json_each(?))`: any number of ids in one statement. */
+/** Encodes IDs for `in (select value from json_each(?))`, so that one statement can take any number of them. */
 export function idList(ids: readonly number[]): string {
   return JSON.stringify(ids)
 }
@@ -122,7 +125,7 @@ export function update(table: string, columns: readonly string[]): string {
   return `update ${table} set ${columns.map((column) => `${column} = ?`).join(', ')} where id = ?`
 }
 
-/** An optional field of a record; left out where the column is null. */
+/** Returns an object with one optional field, which is omitted if the column is null. */
 export function given<K extends string, V>(field: K, value: V | null | undefined): { readonly [F in K]?: V } {
   return value === null || value === undefined ? {} : ({ [field]: value } as { [F in K]: V })
 }
@@ -135,12 +138,15 @@ export function flag(value: boolean): number {
   return value ? 1 : 0
 }
 
-/** A word of a list. One that is not on it can only be damage: `otherwise` is what does the least harm. */
+/**
+ * Decodes an enum column. An unknown value can only result from corruption, so it returns `otherwise`, which should be
+ * the least harmful value.
+ */
 export function wordOf<W extends string>(words: readonly W[], value: SQLOutputValue | undefined, otherwise: W): W {
   return words.includes(value as W) ? (value as W) : otherwise
 }
 
-/** JSON that may be damaged. */
+/** Parses JSON that may be corrupt. */
 export function parsed(text: SQLOutputValue | undefined): { readonly value: unknown } | Unreadable {
   if (typeof text !== 'string') return { unreadable: 'it is not text' }
   try {
@@ -150,12 +156,15 @@ export function parsed(text: SQLOutputValue | undefined): { readonly value: unkn
   }
 }
 
-/** Labels and annotations. */
+/** Reports whether a value is a map of strings, as labels and annotations are. */
 export function isTextRecord(value: unknown): value is Readonly<Record<string, string>> {
   return isRecord(value) && Object.values(value).every((text) => typeof text === 'string')
 }
 
-/** An event of a row of `held`, `notification_event` or `delivery_event`. Damage must not keep it from being sent. */
+/**
+ * Decodes an event from a row of `held`, `notification_event` or `delivery_event`. A corrupt kind does not prevent it
+ * from being sent.
+ */
 export function eventOf(row: Row): AlertEvent {
   return {
     incident: row.incident as number,

@@ -8,7 +8,7 @@ import { TailRows } from './tail-rows.ts'
 
 const WHAT = 'The journal tails cannot be written'
 
-/** The tails in the file of the state, through its one writer: what is not flushed yet is in memory. */
+/** Stores journal tails in the state database, through its single writer. Data stays in memory until it is flushed. */
 export class SqliteJournalTails implements JournalTails {
   readonly #writer: Writer
   readonly #rows: TailRows
@@ -75,12 +75,12 @@ export class SqliteJournalTails implements JournalTails {
         for (const reboot of judged) this.#rows.judge(reboot)
       })
     } catch (error) {
-      // A value that SQLite does not take.
+      // SQLite rejected one of the values.
       return failureOf(error, WHAT)
     }
   }
 
-  /** A disk that cannot be read must not stop anything: what is in memory is known. */
+  /** Returns `otherwise` if the disk cannot be read, so that the data in memory is still usable. */
   #read<T>(otherwise: T, read: () => T): T {
     if (this.#writer.closed) return otherwise
     try {

@@ -1,22 +1,22 @@
-/** How much is kept. Of more the oldest goes. */
+/** The retention limits. The oldest data is dropped when a limit is exceeded. */
 export const LIMITS = {
-  /** Of the journal of one boot. */
+  /** The limits for the journal of one boot. */
   lines: 2_000,
   characters: 512 * 1024,
-  /** Of one node. */
+  /** The limits per node. */
   boots: 3,
   reboots: 50,
-  /** Of one host, by netconsole. */
+  /** The number of netconsole lines per host. */
   kernelLines: 1_000,
-  /** Names that nobody uses any more make room for others. */
+  /** The number of tracked names. The oldest names are evicted to make room for new ones. */
   nodes: 128,
   hosts: 256,
 } as const
 
-/** One transaction takes at most about this much, so that a commit of the engine never stands behind a long one. */
+/** The approximate size limit of one transaction, so that the engine's commits never wait behind a long one. */
 export const FLUSH_CHARACTERS = 256 * 1024
 
-/** The newest lines that fit. */
+/** Returns the newest lines that fit within the limits. */
 export function newest(lines: readonly string[], max: { readonly lines: number; readonly characters: number }) {
   let from = Math.max(0, lines.length - max.lines)
   let characters = 0

@@ -4,10 +4,13 @@ import { LIMITS, newest } from './limits.ts'
 
 export type BootLines = NodeKey & { readonly boot: string; readonly lines: readonly string[] }
 
-/** The same without a disk, and what waits for one. Bounded as the disk is. */
+/**
+ * Keeps journal tails in memory, with the same limits as on disk. It serves as the write buffer, and as a fallback if
+ * there is no database.
+ */
 export class MemoryTails implements JournalTails {
   readonly #outcome: CommitOutcome
-  /** By node, then by boot; the newest last. */
+  /** The tails by node and then by boot, with the newest last. */
   readonly #tails = new Map<string, Map<string, BootLines>>()
   readonly #kernelLines = new Map<string, KernelLine[]>()
   readonly #seen = new Map<string, SeenNode>()
@@ -67,7 +70,7 @@ export class MemoryTails implements JournalTails {
     return this.#outcome
   }
 
-  /** For whoever writes it down: takes out a part, the journals' lines up to about so many characters. */
+  /** Removes and returns a batch to write, with about `characters` characters of journal lines. */
   take(characters: number): Part {
     const journals: BootLines[] = []
     let room = characters
@@ -87,7 +90,7 @@ export class MemoryTails implements JournalTails {
     return { ...part, more: [...this.#tails.values()].some((boots) => boots.size > 0) }
   }
 
-  /** What could not be written, before whatever has come since. */
+  /** Puts back a batch that could not be written, ahead of any data that has arrived since. */
   giveBack({ journals, kernelLines, seen, judged }: Part): void {
     for (const { boot, lines, ...node } of journals) {
       const since = this.tail(node, boot)
@@ -116,7 +119,7 @@ export function keyOf({ cluster, node }: NodeKey): string {
   return JSON.stringify([cluster, node])
 }
 
-/** Makes room by dropping the key that was first used the longest ago. */
+/** Returns the entry for a key and creates it if necessary. If the map is full, the oldest key is evicted. */
 function entryOf<T>(map: Map<string, T>, key: string, max: number, make: () => T): T {
   const known = map.get(key)
   if (known !== undefined) return known

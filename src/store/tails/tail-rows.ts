@@ -5,7 +5,10 @@ import type { JudgedReboot, KernelLine, NodeKey, SeenNode } from '../../ports/jo
 import { LIMITS } from './limits.ts'
 import type { BootLines } from './memory-tails.ts'
 
-/** The rows of the tails. Everything throws SQLite's error; writing is within the caller's transaction. */
+/**
+ * Reads and writes the journal tail tables. All methods throw SQLite errors, and writes run in the caller's
+ * transaction.
+ */
 export class TailRows {
   readonly #prepare: (sql: string) => ReturnType<DatabaseSync['prepare']>
 
@@ -46,7 +49,7 @@ export class TailRows {
     ).run(LIMITS.hosts)
   }
 
-  /** Undefined where there is none of this host, however old. */
+  /** Returns a host's kernel lines since `sinceMs`, or undefined if there are none of any age. */
   kernelLines(host: string, sinceMs: number): readonly KernelLine[] | undefined {
     const rows = this.#prepare('select at_ms, text from kernel_line where host = ? order by id').all(host)
     if (rows.length === 0) return undefined
@@ -97,7 +100,7 @@ export class TailRows {
     return this.#prepare(sql).all(cluster, node, boot)
   }
 
-  /** Whole pieces go: a little less than the limit may be left. */
+  /** Trims a tail to the limits. It deletes whole pieces, so slightly less than the limit may remain. */
   #shorten(node: NodeKey, boot: string): void {
     let lines = 0
     let characters = 0

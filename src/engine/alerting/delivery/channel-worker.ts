@@ -20,14 +20,16 @@ export type WorkerParts = RepeaterParts & {
   readonly observe: (observation: AlertObservation) => void
 }
 
-/** The longest sleep of a channel that has nothing to send. Whoever has something for it wakes it; should nobody, it looks. */
+/**
+ * The longest sleep of an idle worker. Workers are normally woken when a message is queued, so this is only a fallback.
+ */
 const IDLE_MS = 3_600_000
 const ERROR_PAUSE_MS = 60_000
-/** What is urgent tries a channel that waits to be tried again, but not more often than this. */
+/** An urgent message interrupts a channel's retry backoff, but at most once per this interval. */
 const URGENT_EVERY_MS = 30_000
 const MAX_JOBS = 200
 
-/** Sends what is queued for one channel, one message at a time. However it fares, no other channel waits for it. */
+/** Sends the queued messages of one channel, one at a time. A slow or failing channel never delays another. */
 export class ChannelWorker {
   readonly #parts: WorkerParts
   readonly #outbox: Outbox
@@ -39,12 +41,12 @@ export class ChannelWorker {
   #bucket: Bucket
   #jobs: DirectJob[] = []
   #pausedUntilMs = Number.NEGATIVE_INFINITY
-  /** The service itself asked for the pause. */
+  /** True if the service itself requested the pause. */
   #pauseAsked = false
   #triedMs = Number.NEGATIVE_INFINITY
   #closed = false
   #running: Promise<void> = Promise.resolve()
-  /** The call that is under way. */
+  /** The call that is in flight. */
   #calling: Promise<unknown> = Promise.resolve()
   #delivered = 0
   readonly #failures = new Map<string, number>()
@@ -83,7 +85,7 @@ export class ChannelWorker {
     return { delivered: this.#delivered, failures: Object.fromEntries(this.#failures) }
   }
 
-  /** `kept`: what an earlier process knew of the channel. */
+  /** Starts the worker. `kept` is the channel health that the previous process stored. */
   start(kept: unknown): void {
     const wallMs = this.#parts.ledger.nowMs()
     const health = keptHealth(kept, wallMs, MAX_WAIT_MS)
@@ -100,7 +102,7 @@ export class ChannelWorker {
     this.#sleeper.wake()
   }
 
-  /** Answers whether there was room for it. */
+  /** Queues a job that bypasses the outbox. Returns false if the queue is full or the worker has stopped. */
   direct(job: DirectJob): boolean {
     if (this.#closed || this.#jobs.length >= MAX_JOBS) return false
     this.#jobs.push(job)
@@ -108,17 +110,17 @@ export class ChannelWorker {
     return true
   }
 
-  /** From the next call on. Resolves once the one before is used no more. */
+  /** Switches to a new notifier from the next call on. Resolves once the old notifier is no longer in use. */
   async use(channel: ChannelPolicy, notifier: Notifier): Promise<void> {
     this.#channel = channel
     this.#notifier = notifier
     this.#repeater.begin()
-    // What was wrong may have been the configuration.
+    // Retry at once, because the old configuration may have caused the failures.
     this.#tryNow()
     await this.#calling
   }
 
-  /** Lets a call that is under way come to its end, or until `signal` aborts. */
+  /** Waits for a call in flight to finish, or until `signal` aborts. */
   async stop(signal: AbortSignal): Promise<void> {
     this.#closed = true
     this.#sleeper.wake()
@@ -149,7 +151,7 @@ export class ChannelWorker {
     }
   }
 
-  /** Answers how long there is nothing to do. */
+  /** Does the next piece of work and returns how long the worker may sleep. */
   async #turn(): Promise<number> {
     const nowMs = this.#nowMs()
     const job = this.#jobs.find(({ notBeforeMs }) => notBeforeMs <= nowMs)
@@ -214,7 +216,7 @@ export class ChannelWorker {
         this.#pauseAsked = settled.asked
         return
       }
-      // It was sent, and nobody would know: that comes before anything else is sent.
+      // The result could not be recorded. It must be stored before anything else is sent.
       if (this.#closed) return
       this.#sleeper.arm()
       await this.#sleeper.sleep(STORE_RETRY_MS)
@@ -265,16 +267,16 @@ export class ChannelWorker {
   }
 }
 
-/** A call that takes longer is given up. */
+/** A call is aborted after this time. */
 const CALL_MS = 30_000
-/** One that does not end even then is left alone. */
+/** A call that is still running this long after the abort is abandoned. */
 const GRACE_MS = 5_000
 
 type Failed = Extract<SendOutcome, { ok: false }>
 
 /**
- * Calls a notifier with a deadline. Never rejects, and always ends: a notifier that hangs keeps its channel no longer
- * than that, and `stop` ends the call at once.
+ * Calls a notifier with a deadline. It never rejects and always returns, so a hanging notifier cannot block its
+ * channel. `stop` ends the call at once.
  */
 export async function callNotifier(
   notifier: Notifier,
@@ -286,7 +288,7 @@ export async function callNotifier(
   if (outcome === 'stopped') return uncertain('aborted', 'Sending was cancelled: the watchdog is stopping.')
   if (outcome === 'overdue') return uncertain('timeout', `No reply within ${CALL_MS / 1000} s.`)
   if ('failed' in outcome) return uncertain('agent-failed', `The integration failed: ${outcome.failed}`)
-  // Our own deadline, as the notifier saw it.
+  // The notifier reports the expired deadline as an abort.
   if (!outcome.ok && outcome.code === 'aborted') {
     return stop.aborted ? outcome : { ...outcome, code: 'timeout', sentence: `No reply within ${CALL_MS / 1000} s.` }
   }
@@ -323,14 +325,15 @@ async function limited<T>(
   try {
     return await Promise.race([call(AbortSignal.any([giveUp.signal, stop])), overdue, stopped])
   } catch (error) {
-    // A notifier that throws is an internal error; its words may hold what it was sent, so only its kind is reported.
+    // A notifier that throws has an internal error. The error message may contain request data, so only the error's
+    // name is reported.
     return { failed: error instanceof Error ? error.name : 'unknown' }
   } finally {
     ended.abort('ended')
   }
 }
 
-/** Nobody knows whether it arrived. */
+/** Returns a failure for a message that may or may not have arrived. */
 function uncertain(code: Failed['code'], sentence: string): Failed {
   return { ok: false, code, sentence, advice: 'later', mayHaveArrived: true }
 }

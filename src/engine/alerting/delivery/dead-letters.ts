@@ -4,11 +4,12 @@ import { announce } from '../grouping/groups.ts'
 import { bury, hadNoChannel, NO_CHANNEL } from '../grouping/notifications.ts'
 import type { Work } from '../ledger.ts'
 
-// What becomes of deliveries that no worker will send: they expired, their channel is gone, or there never was one.
+// This file handles deliveries that no worker will send, because they expired or their channel was removed or never
+// existed.
 
 const MAX_EXPIRED = 50
 
-/** What has waited too long becomes a dead letter. Answers whether more may be left. */
+/** Turns expired deliveries into dead letters. Returns true if more may be left. */
 export function expire(work: Work): boolean {
   const expired = work.rows.expiredDeliveries(work.nowMs, MAX_EXPIRED)
   for (const delivery of expired) {
@@ -20,7 +21,10 @@ export function expire(work: Work): boolean {
 }
 
 const MAX_BURIED = 50
-/** Channels that are not configured any more: what waited for them goes on to the next step, or to the dead letters. */
+/**
+ * Tracks channels that were removed from the configuration. Their queued deliveries become dead letters, and the next
+ * escalation step takes over.
+ */
 export class GoneChannels {
   readonly #names = new Set<string>()
 
@@ -28,12 +32,12 @@ export class GoneChannels {
     this.#names.add(channel)
   }
 
-  /** It is configured again. */
+  /** Forgets a channel that is configured again. */
   back(channel: string): void {
     this.#names.delete(channel)
   }
 
-  /** Answers whether more may be left. */
+  /** Turns one batch of deliveries into dead letters. Returns true if more may be left. */
   clear(work: Work): boolean {
     const [channel] = this.#names
     if (channel === undefined) return false
@@ -51,20 +55,26 @@ export class GoneChannels {
 
 const MAX_TAKEN_UP = 50
 
-/** While no channel is configured nobody is notified. The first channel to be added gets at once what still fires. */
+/**
+ * Sends the alerts that are still firing as soon as the first channel is configured. Until then, no notifications can
+ * be sent.
+ */
 export class FirstChannel {
-  /** Since when it is looked for; what is announced then has one key, however many letters it left. */
+  /**
+   * The start time of the current scan. It is part of the event key, so an incident with several dead letters is
+   * announced only once.
+   */
   #sinceMs: number | undefined = 0
-  /** Where the next page begins. */
+  /** The cursor of the next page. */
   #beforeId: number | undefined
 
-  /** Channels may have been configured. */
+  /** Restarts the scan, because channels may have been added. */
   look(): void {
     this.#sinceMs = 0
     this.#beforeId = undefined
   }
 
-  /** Takes up a page of what reached nobody; answers whether more may be left. */
+  /** Processes one page of dead letters that had no channel. Returns true if more may be left. */
   report(work: Work): boolean {
     if (this.#sinceMs === undefined) return false
     const { rows, setup, nowMs } = work

@@ -9,18 +9,18 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import type { LogLevel, Setup } from '../parts.ts'
 
-/** What speaks to a channel out of turn: drills, tests, and what could not be written down. */
+/** A job that bypasses a channel's queue. It is used for drills, tests, and alerts that could not be stored. */
 export type DirectJob = {
-  /** Monotonic; not before. */
+  /** The earliest time to run the job, on the monotonic clock. */
   readonly notBeforeMs: number
   readonly run: (line: Line) => Promise<void>
-  /** The worker stops, and it will not be run. */
+  /** Called instead of `run` if the worker stops first. */
   readonly cancel: () => void
 }
 
 export type Line = {
   readonly send: (request: SendRequest) => Promise<SendOutcome>
-  /** Undefined where the channel cannot be looked at. */
+  /** Undefined if the channel does not support reading messages back. */
   readonly readBack: ((ref: string) => Promise<ReadBack>) | undefined
 }
 
@@ -29,25 +29,25 @@ export type DirectParts = {
   readonly setup: () => Setup
   readonly random: () => number
   readonly log: (level: LogLevel, sentence: string) => void
-  /** Answers whether the channel has room for it. */
+  /** Queues a job for a channel. Returns false if the channel's queue is full. */
   readonly give: (channel: string, job: DirectJob) => boolean
 }
 
 const MAX_TRIES = 6
 const MAX_REMEMBERED = 2_000
 
-/** What happened to an alert, as its source said it. */
+/** Identifies an alert event by the data that its source reported. */
 export type Fact = Pick<Incident, 'fingerprint' | 'startsMs'> & { readonly kind: AlertEventKind }
 
 type State = 'waiting' | 'sent' | 'left'
 
 /**
- * Notifies alerts of ours straight from memory while the state cannot be written. Who was notified is remembered, so that the
- * delivery which follows once it can be written again is not sent a second time.
+ * Sends the watchdog's own alerts from memory while the store is not writable. It remembers what it sent, so that the
+ * regular delivery does not repeat the message once the store recovers.
  */
 export class DirectDelivery {
   readonly #parts: DirectParts
-  /** By channel and key. */
+  /** The state of each direct delivery, keyed by channel and event. */
   readonly #states = new Map<string, State>()
 
   constructor(parts: DirectParts) {
@@ -59,8 +59,8 @@ export class DirectDelivery {
   }
 
   /**
-   * Whether a channel was notified of an event of an incident. To be asked before a delivery of it leaves: what still waits in
-   * memory is left to that delivery.
+   * Reports whether an event was already sent directly to a channel. Call it before sending the regular delivery, which
+   * takes over any message that is still waiting in memory.
    */
   wasSent(channel: string, fact: Fact): boolean {
     if (this.#states.size === 0) return false
@@ -76,7 +76,7 @@ export class DirectDelivery {
     const { policy, routing } = now
     if (update.source === 'own' && policy.disabled.includes(update.labels.alertname ?? '')) return
     const wallMs = clock.now().wallMs
-    // It is in the inbox once that can be written, and waits for the morning there.
+    // The alert reaches the inbox once the store is writable, and waits there for quiet hours to end.
     if (isQuiet(policy.quietHours, update.severity, now.quietMinute(wallMs))) return
     const key = factOf({ ...update, kind: update.status })
     for (const name of receiversFor(routing, update)) {
@@ -146,7 +146,7 @@ function messageOf(update: AlertUpdate, { speaker }: Setup, wallMs: number, isSt
   return { ...message, key: `m-${update.fingerprint}-${update.status}-${Math.round(update.startsMs).toString(36)}` }
 }
 
-/** The incident that it will be has no row yet. */
+/** Builds a key without the incident ID, because the incident has not been stored yet. */
 function factOf({ fingerprint, kind, startsMs }: Fact): string {
   return `${fingerprint}:${kind}:${startsMs}`
 }

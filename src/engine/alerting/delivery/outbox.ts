@@ -18,21 +18,24 @@ export type OutboxParts = {
   readonly ledger: Ledger
   readonly elsewhere: NotifiedElsewhere
   readonly random: () => number
-  /** An internal error, in words for people; the log has the rest. */
+  /** Reports an internal error. `sentence` is shown to users, and the details go to the log. */
   readonly onInternalError: (error: unknown, sentence: string) => void
 }
 
 type ReadyToSend = Extract<Prepared, { readonly kind: 'send' }>
 
-/** After an internal error with one message it is left alone for so long. */
+/** The retry delay for a message that caused an internal error. */
 const ERROR_PAUSE_MS = 60_000
 
-/** The durable queue of one channel: what is taken out of it is written down as being sent, and then what came of that. */
+/**
+ * The persistent queue of one channel. It marks a delivery as being sent when it is taken, and records the result
+ * afterwards.
+ */
 export class Outbox {
   readonly #channel: string
   readonly #parts: OutboxParts
   #health: ChannelHealth = UNTRIED
-  /** Taken in the transaction that wrote down what came of the one before. */
+  /** The next delivery, prefetched in the transaction that recorded the previous result. */
   #next: ReadyToSend | undefined
   #hurry = false
 
@@ -49,7 +52,7 @@ export class Outbox {
     this.#health = health
   }
 
-  /** The next message is taken now, whenever it is due. */
+  /** Makes the next delivery due immediately. */
   hurry(): void {
     this.#hurry = true
   }
@@ -68,21 +71,24 @@ export class Outbox {
     }
   }
 
-  /** `goOn`: the next message may be taken with it. Undefined where it could not be written. */
+  /**
+   * Records the result of an attempt. If `goOn` is true, the same transaction may prefetch the next delivery. Returns
+   * undefined if the write failed.
+   */
   async settle(delivery: Delivery, sent: Sent, outcome: SendOutcome, goOn: boolean): Promise<Settled | undefined> {
     const { ledger, onInternalError } = this.#parts
     try {
       const done = await ledger.together((work) => this.#settle(work, delivery, sent, outcome, goOn))
       return done.ok ? done.value : undefined
     } catch (error) {
-      // The next one may be what fails.
+      // Retry without prefetching, because the next delivery may have caused the error.
       if (goOn) return this.settle(delivery, sent, outcome, false)
       onInternalError(error, `The result of a message to ${this.#channel} could not be recorded.`)
       return this.#noteOnly(delivery, outcome)
     }
   }
 
-  /** It was not sent, or nobody can tell: the next process sends it. */
+  /** Requeues a delivery that was not sent or has an unknown outcome, so that the next process sends it. */
   giveBack(delivery: Delivery, sent: Sent, progress: string | undefined): void {
     this.#parts.ledger.run((work) => {
       const back: Delivery = { ...delivery, state: 'queued', dueMs: work.nowMs }
@@ -90,7 +96,7 @@ export class Outbox {
     })
   }
 
-  /** What was taken and not sent yet. */
+  /** Requeues the prefetched delivery, if there is one. */
   release(): void {
     const next = this.#next
     this.#next = undefined
@@ -110,14 +116,15 @@ export class Outbox {
     const next = goOn && settled.pauseMs === 0 ? this.#prepare(work) : undefined
     work.after(() => {
       this.#health = fared.health
-      // That there was nothing to send is not kept: something may have been queued since, and whoever did that woke us then.
+      // An empty result is not cached, because a message may be queued after this transaction and its wake-up would be
+      // missed.
       this.#next = next?.kind === 'send' ? next : undefined
       if (fared.observation !== undefined) work.effects.observe(fared.observation)
     })
     return settled
   }
 
-  /** Without anything that follows from it: rather a second time than never. */
+  /** Records only the delivery's state, without any follow-up. A duplicate message is better than a lost one. */
   #noteOnly(delivery: Delivery, outcome: SendOutcome): Settled | undefined {
     const { ledger } = this.#parts
     const nowMs = ledger.nowMs()
@@ -128,7 +135,7 @@ export class Outbox {
     return done.ok ? { failures: this.#health.failures, pauseMs: 0, asked: false } : undefined
   }
 
-  /** A delivery that cannot even be composed must not keep the others waiting. */
+  /** Turns a delivery that cannot be composed into a dead letter, so that it does not block the queue. */
   #putAside(error: unknown): Prepared | 'internal-error' {
     const { ledger, onInternalError } = this.#parts
     onInternalError(error, `A message for ${this.#channel} could not be composed.`)
@@ -146,14 +153,14 @@ export class Outbox {
 }
 
 type Settled = {
-  /** Tries in a row that have failed now. */
+  /** The number of consecutive failed attempts. */
   readonly failures: number
   readonly pauseMs: number
-  /** The service itself asked for the pause. */
+  /** True if the service itself requested the pause. */
   readonly asked: boolean
 }
 
-/** Writes down what came of a try. */
+/** Records the result of a delivery attempt. */
 function settleDelivery(
   work: Work,
   delivery: Delivery,
@@ -172,7 +179,7 @@ function settleDelivery(
     if (after.delivery.state === 'dead') bury(work, after.delivery, outcome.code, outcome.sentence)
     else {
       rows.updateDelivery(after.delivery)
-      // The first failure only: what is tried for three days would fill the story.
+      // Only the first failure is recorded, because three days of retries would flood the timeline.
       if (delivery.attempts === 1) {
         const sentence = `It could not be delivered by ${delivery.channel} yet: ${outcome.sentence}`
         addLines(work, sent.incidents, [{ kind: 'failed', sentence }])
@@ -193,12 +200,12 @@ function arrived(work: Work, delivery: Delivery, sent: Sent, outcome: Extract<Se
     { kind: 'sent', sentence: `${howSent(sent, setup.edits(channel))} ${channel}${note}` },
   ])
   for (const merged of sent.merged) merge(work, merged, delivery.id)
-  // A reminder, or an alert that came with others, has left an older message that still says that it fires.
+  // An older message may still show the alert as firing, for example after a reminder or a grouped notification.
   if (isDone) for (const incident of rows.incidents(sent.incidents)) announceUpdate(work, incident, channel)
   reviewNotification(work, delivery.notification)
 }
 
-/** Nothing about it will ever have to be changed: it reports the end of all that it shows, or was taken back. */
+/** Reports whether a message will never need an edit, because all its alerts are resolved or it was withdrawn. */
 function isDoneWith({ message, update }: Sent, edits: Notifier['edits']): boolean {
   if (edits === false) return false
   return (edits === 'end' && update === true) || message.alerts.every(({ status }) => status === 'resolved')
@@ -215,8 +222,9 @@ function howSent({ edit, update }: Sent, edits: Notifier['edits']): string {
 }
 
 /**
- * Some of those behind the channel have it, which is enough for the chain; the others get a delivery of their own. Its
- * events are updates, since the channel has the keys of all others already.
+ * Queues a separate delivery for the recipients that a partly successful message did not reach. The partial success is
+ * enough to stop escalation. The new delivery uses update events, because the channel already has the keys of the
+ * original events.
  */
 function keepRest(work: Work, delivery: Delivery, sent: Sent, progress: string, random: number): void {
   const { rows, nowMs } = work
@@ -229,7 +237,7 @@ function keepRest(work: Work, delivery: Delivery, sent: Sent, progress: string, 
   )
 }
 
-/** Another delivery of the channel whose incidents were sent with this one. */
+/** Removes from another queued delivery of the channel the incidents that this message has covered. */
 function merge(work: Work, { delivery: id, incidents }: Merged, into: number): void {
   const { rows } = work
   const [other] = rows.deliveries([id])

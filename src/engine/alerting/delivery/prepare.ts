@@ -18,25 +18,28 @@ import { addLines, type Work } from '../ledger.ts'
 import type { Fact } from './direct.ts'
 import type { Relay } from './relay.ts'
 
-/** Queued deliveries that are covered by the one that is sent: these incidents of them. */
+/** Another queued delivery, and those of its incidents that the outgoing message covers. */
 export type Merged = { readonly delivery: number; readonly incidents: readonly number[] }
 
-/** A message as it leaves, and what else it says; kept as `frozen` where only a part of it has left. */
+/**
+ * An outgoing message with the incidents and deliveries that it covers. It is stored as `frozen` if only a part of it
+ * was sent.
+ */
 export type Sent = {
   readonly message: Message
   readonly incidents: readonly number[]
   readonly merged: readonly Merged[]
   readonly edit?: string
-  /** With `edit`: it only changes what is there. */
+  /** True if the edit only refreshes the existing message and contains no new events. */
   readonly update?: boolean
 }
 
 export type Prepared =
-  /** Nothing is due; `dueMs`: when something is. */
+  /** No delivery is due. `dueMs` is the time at which the next one is. */
   | { readonly kind: 'idle'; readonly dueMs?: number }
-  /** Something was put away without sending it: look again. */
+  /** A delivery was dropped or postponed, so the caller should try again. */
   | { readonly kind: 'again' }
-  /** The other relay must be asked about these first. */
+  /** The other relay must be asked about these keys first. */
   | { readonly kind: 'ask'; readonly keys: readonly string[] }
   | { readonly kind: 'send'; readonly delivery: Delivery; readonly sent: Sent }
 
@@ -45,7 +48,7 @@ const MAX_MERGED = 50
 const STORY_LINES = 20
 const BEHIND_MS = 1_000
 
-/** Picks the next delivery of a channel, writes it down as being sent, and composes what it says. */
+/** Picks the next delivery of a channel, marks it as being sent, and composes its message. */
 export function prepareDelivery(work: Work, channel: string, elsewhere: NotifiedElsewhere): Prepared {
   const { rows, nowMs } = work
   const delivery = rows.nextDelivery(channel, nowMs)
@@ -65,12 +68,12 @@ export function prepareDelivery(work: Work, channel: string, elsewhere: Notified
   const before = others.find(({ progress }) => progress !== undefined)
   if (before !== undefined) return behind(work, delivery, before)
   const updates = onlyUpdates(events)
-  // A message that is yet to come covers it anyway.
+  // Another queued message will cover these updates.
   if (updates && others.length > 0) return drop(work, delivery)
   return prepareMessage(work, delivery, events, others)
 }
 
-/** The first that waits is due now. */
+/** Makes the first queued delivery of a channel due now. */
 export function bringForward({ rows, nowMs }: Work, channel: string): void {
   const first = rows.nextDelivery(channel, Number.MAX_SAFE_INTEGER)
   if (first !== undefined && first.dueMs > nowMs) rows.updateDelivery({ ...first, dueMs: nowMs })
@@ -110,8 +113,8 @@ function prepareMessage(
 }
 
 /**
- * A message about something that is over by now reports its end, too. That is noted like any other delivery that is merged
- * with this one, or the end would be sent a second time when its turn comes.
+ * Records the resolutions that a message includes because its incidents have ended in the meantime. They are treated
+ * like a merged delivery, so that they are not sent a second time.
  */
 function endsSentWith(
   { rows, nowMs }: Work,
@@ -152,13 +155,19 @@ function shownIncidents({ rows }: Work, events: readonly AlertEvent[], asStates:
   })
 }
 
-/** Where alerts are states, the end of one that fires again by now would end that. */
+/**
+ * Reports whether a resolved alert is firing again. On a stateful channel, sending the old resolution would end the new
+ * alert.
+ */
 function firesAgain(rows: Work['rows'], { id, status, fingerprint }: Incident): boolean {
   const last = status === 'resolved' ? rows.lastIncident(fingerprint) : undefined
   return last !== undefined && last.id !== id && last.status === 'firing' && last.told
 }
 
-/** The oldest incident of the message that shows one of these already; so that a thread stays one as alerts join and end. */
+/**
+ * Returns the oldest incident of any message that already shows one of these incidents, so that the thread stays the
+ * same as alerts join and end.
+ */
 function firstShown({ rows }: Work, channel: string, notified: readonly NotifiedIncident[]) {
   const ids = notified.flatMap(({ incident }) => [
     incident.id,
@@ -174,7 +183,7 @@ function sending(work: Work, delivery: Delivery, sent: Sent): Prepared {
   return { kind: 'send', delivery: next, sent }
 }
 
-/** What is half sent is sent to its end before anything else is said of the same. */
+/** Postpones a delivery until a partly sent message about the same incidents is complete. */
 function behind(work: Work, delivery: Delivery, before: Delivery): Prepared {
   work.rows.updateDelivery({ ...delivery, dueMs: Math.max(before.dueMs, work.nowMs) + BEHIND_MS })
   return AGAIN
@@ -190,24 +199,30 @@ function sentBefore({ frozen, progress }: Delivery): Sent | undefined {
   return parseJson(frozen) as Sent | undefined
 }
 
-/** Who may have sent an event already, other than by a delivery of ours. */
+/** The other paths by which an event may already have been sent. */
 export type NotifiedElsewhere = {
   readonly relay: Relay
-  /** Sent straight from memory while the state could not be written. What was not sent yet is left to the delivery. */
+  /**
+   * Reports whether an event was sent from memory while the store was not writable. If not, the regular delivery takes
+   * it over.
+   */
   readonly sentDirectly: (channel: string, fact: Fact) => boolean
 }
 
-/** We were down for that long, or the channel was: the other relay may have delivered it meanwhile. */
+/**
+ * A delivery of this age was delayed by an outage of the daemon or the channel, so the other relay may have delivered
+ * it already.
+ */
 const OLD_MS = 60_000
 
-/** The events of a delivery that the other relay must be asked about before they are sent. */
+/** Returns the keys of the events that the other relay must be asked about before they are sent. */
 function keysToAsk(work: Work, delivery: Delivery, { relay }: NotifiedElsewhere): readonly string[] {
   return hookEvents(work, delivery, relay)
     .filter(({ key }) => relay.verdict(key) === 'ask' || relay.verdict(key) === 'asking')
     .map(({ key }) => key)
 }
 
-/** Takes out of a delivery what was sent elsewhere. Answers whether nothing of it is left to send. */
+/** Removes the events that were already sent by another path. Returns true if nothing is left to send. */
 function dropSentElsewhere(work: Work, delivery: Delivery, elsewhere: NotifiedElsewhere): boolean {
   const { rows } = work
   const { relay, sentDirectly } = elsewhere

@@ -1,20 +1,26 @@
 import type { Clock } from '../../../ports/clock.ts'
 import type { KeyState, RelayAnswer, RelayPeer } from '../../../ports/relay-peer.ts'
 
-/** `ask` it first; `asking`: its answer is on its way; `delivered` by it; `deliver`: it is ours to deliver. */
+/**
+ * The next step for an event: query the other relay (`ask`), wait for its response (`asking`), skip the event because
+ * that relay has `delivered` it, or `deliver` it locally.
+ */
 export type Verdict = 'ask' | 'asking' | 'delivered' | 'deliver'
 
 const ANSWER_MS = 5_000
-/** One that did not answer is not asked again for so long: what waits for it is sent. */
+/** A relay that did not respond is not queried again for this long. Events are delivered locally in the meantime. */
 const NO_REPLY_PAUSE_MS = 30_000
-/** An answer is old after this; what it said may have changed. */
+/** A cached response expires after this time. */
 const FRESH_MS = 60_000
 const MAX_KEYS = 200
 const MAX_ANSWERS = 5_000
 
 type Known = { readonly delivered: boolean; readonly atMs: number }
 
-/** The other relay, as one that need not be there: whatever goes wrong, we deliver. */
+/**
+ * Queries the other relay and caches its responses. If there is no other relay or a query fails, events are delivered
+ * locally.
+ */
 export class Relay {
   readonly #clock: Clock
   readonly #closing: AbortSignal
@@ -29,7 +35,7 @@ export class Relay {
     this.#closing = closing
   }
 
-  /** How many keys it is being asked about. */
+  /** The number of keys with a query in flight. */
   get asking(): number {
     return this.#asking.size
   }
@@ -51,7 +57,7 @@ export class Relay {
     return this.#peer === undefined || nowMs < this.#skipUntilMs ? 'deliver' : 'ask'
   }
 
-  /** Asks about these; afterwards their verdicts are known. Never rejects. */
+  /** Queries the other relay, after which `verdict` is known for these keys. Never rejects. */
   async ask(keys: readonly string[]): Promise<void> {
     const wanted = [...new Set(keys)]
     const fresh = wanted.filter((key) => !this.#asking.has(key))
@@ -78,7 +84,7 @@ export class Relay {
   }
 
   async #ask(keys: readonly string[]): Promise<Readonly<Record<string, KeyState>> | undefined> {
-    // Not before the caller has noted that it is asked.
+    // Yield first, so that the caller can mark the keys as in flight.
     await undefined
     const peer = this.#peer
     if (peer === undefined || this.#clock.now().monoMs < this.#skipUntilMs) return undefined

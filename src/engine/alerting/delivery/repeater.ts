@@ -19,20 +19,27 @@ export type RepeaterParts = HeldParts & {
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-/** What is known of a server. Times are monotonic but `awaySinceMs`. */
+/** The resend state of one server. All times are monotonic except `awaySinceMs`. */
 type Known = { isBusy: boolean; dueMs: number; failures: number; missed: number; awaySinceMs: number | undefined }
 
-/** How often it is looked whether a server has missed something, for as long after a message as a call can take. */
+/**
+ * The interval for checking whether a server missed a message. It applies after each message for as long as a call can
+ * take.
+ */
 const LOOK_MS = 5_000
 const LATEST_ANSWER_MS = 90_000
-/** Alerts a call: Prometheus' notifier has 256 (`DefaultMaxBatchSize`). */
+/** The number of alerts per request. Prometheus' notifier uses 256 (`DefaultMaxBatchSize`). */
 const BATCH = 200
-/** What fires is read again from the store this often: before an Alertmanager forgets what the other relay sent it. */
+/**
+ * The interval for reloading firing alerts from the store. It is short enough that Alertmanager does not expire alerts
+ * that the other relay sent.
+ */
 const READ_EVERY_MS = 4 * RESEND_MS
 
 /**
- * Sends each server of a channel that keeps alerts as states all that it should know, every minute, and as soon as one that was
- * away is back. Each server has its own time: one that is slow or gone keeps no other waiting. Does nothing for other channels.
+ * Resends all current alerts to each server of a stateful channel, every minute and as soon as a server recovers. Each
+ * server has its own schedule, so a slow or unreachable one does not delay the others. It does nothing for other
+ * channels.
  */
 export class Repeater {
   readonly #channel: string
@@ -46,7 +53,7 @@ export class Repeater {
   #running: Promise<void> | undefined
   #sentMs = Number.NEGATIVE_INFINITY
 
-  /** `onBack`: a server takes alerts again that did not. */
+  /** `onBack` is called when a failing server accepts alerts again. */
   constructor(channel: string, parts: RepeaterParts, notifier: () => Notifier, onBack: () => void) {
     this.#channel = channel
     this.#parts = parts
@@ -56,7 +63,7 @@ export class Repeater {
     this.#sleeper = new Sleeper(parts.clock)
   }
 
-  /** To be called whenever the channel may have become one that keeps states. */
+  /** Starts resending if necessary. Call it whenever the channel may have become stateful. */
   begin(): void {
     if (this.#running === undefined && this.#servers.length > 0 && !this.#stopping.signal.aborted)
       this.#running = this.#run()
@@ -74,7 +81,7 @@ export class Repeater {
     this.begin()
   }
 
-  /** Only of a channel whose servers need alerts pushed again. */
+  /** The status of each server, or undefined if the channel is not stateful. */
   get status(): readonly ServerStatus[] | undefined {
     const { servers } = this.#notifier()
     return servers?.map((server) => {
@@ -88,7 +95,7 @@ export class Repeater {
     })
   }
 
-  /** What is under way ends by itself: it may wait for a server that does not answer. */
+  /** Stops the loop without waiting for requests in flight, which may be stuck on an unresponsive server. */
   async stop(): Promise<void> {
     this.#stopping.abort()
     this.#sleeper.wake()
@@ -123,7 +130,7 @@ export class Repeater {
     }
   }
 
-  /** Begins what is due; answers when it is to be looked again at the latest. */
+  /** Starts a resend if one is due, and returns the latest time at which to check the server again. */
   #look(server: StateServer): number {
     const { monoMs: nowMs, wallMs } = this.#parts.clock.now()
     const known = this.#known.get(server) ?? {
@@ -144,7 +151,7 @@ export class Repeater {
     return known.dueMs
   }
 
-  /** Everything, once. */
+  /** Resends all alerts to one server. */
   async #round(server: StateServer, known: Known): Promise<void> {
     const { clock, random } = this.#parts
     const begunMs = clock.now().monoMs
@@ -172,7 +179,10 @@ export class Repeater {
     return server.trouble === undefined || this.#push(server, [])
   }
 
-  /** Answers whether the server takes alerts. What it finds wrong with one of them must not cost the others their place. */
+  /**
+   * Sends a batch and reports whether the server accepts alerts. A rejected batch is split, so that one invalid alert
+   * does not block the others.
+   */
   async #push(server: StateServer, shown: readonly NotifiedIncident[], plain = false): Promise<boolean> {
     const { clock, setup } = this.#parts
     const delivery = { id: 0, createdMs: clock.now().wallMs, digest: false }
@@ -185,7 +195,7 @@ export class Repeater {
     return (await this.#push(server, shown.slice(0, half))) && this.#push(server, shown.slice(half))
   }
 
-  /** Nobody waits for what is done here, so that an internal error would end the process. */
+  /** Logs any error from `work`. These promises are not awaited, so an unhandled rejection would end the process. */
   async #careful<T>(work: () => Promise<T>): Promise<T | undefined> {
     try {
       return await work()
@@ -215,7 +225,10 @@ type HeldParts = {
   readonly setup: () => Setup
 }
 
-/** Times are monotonic. `shownUntilMs`: it is a moment. `overSinceMs`: since when it was seen to be over. */
+/**
+ * `shownUntilMs` is set for a one-off alert that expires by itself. `overSinceMs` is the time at which the alert was
+ * first seen resolved. Both are monotonic.
+ */
 type Held = { readonly incident: number; readonly shownUntilMs?: number; readonly overSinceMs?: number }
 
 const PAGE = 100
@@ -223,14 +236,14 @@ const MAX_DELIVERIES = 100
 const HAS: readonly Delivery['state'][] = ['delivered', 'merged', 'dropped']
 
 /**
- * The alerts that a channel holds as states: which they are, and for how much longer. How each of them is now is read when it
- * is sent, so that ten thousand cost little memory; and read without a transaction, since what fires must not be taken for
- * resolved because a disk is full.
+ * Tracks which alerts a stateful channel holds, and for how long. Their content is read from the store at send time, so
+ * ten thousand alerts use little memory. The reads use no transaction, because firing alerts must not expire just
+ * because the disk is full.
  */
 class HeldAlerts {
   readonly #channel: string
   readonly #parts: HeldParts
-  /** By what tells one state from the other there: the labels, or for a moment the incident. */
+  /** The alerts, keyed as the server distinguishes them: by fingerprint, or by incident for a one-off alert. */
   readonly #held = new Map<string, Held>()
 
   constructor(channel: string, parts: HeldParts) {
@@ -238,19 +251,22 @@ class HeldAlerts {
     this.#parts = parts
   }
 
-  /** In the order in which they are sent. */
+  /** The keys of all alerts, in sending order. */
   get keys(): readonly string[] {
     return [...this.#held.keys()]
   }
 
-  /** These are about to leave: the end of an alert that fires again must not follow its new begin. */
+  /**
+   * Drops older occurrences of alerts that are about to be sent, so that an old resolution cannot follow the new firing
+   * alert.
+   */
   replace(alerts: readonly MessageAlert[]): void {
     for (const { fingerprint, incident, state } of alerts) {
       if (state?.isMoment !== true && this.#isNewer(fingerprint, incident)) this.#held.delete(fingerprint)
     }
   }
 
-  /** The channel has them. */
+  /** Records alerts that the channel has accepted. */
   add(alerts: readonly MessageAlert[]): void {
     const nowMs = this.#nowMs()
     for (const { fingerprint, incident, state } of alerts) {
@@ -260,8 +276,8 @@ class HeldAlerts {
   }
 
   /**
-   * These of them as they are now, what fires first: where a server has lost them all, the end of one alert would else be
-   * sent before it is known that others of its group go on.
+   * Returns the current state of these alerts, firing ones first. Otherwise a server that lost its state would see one
+   * alert resolve before it learns that others in the group still fire.
    */
   read(keys: readonly string[], keepEndMs: number): readonly NotifiedIncident[] {
     const shown = keys.flatMap((key) => this.#read(key, keepEndMs))
@@ -269,8 +285,8 @@ class HeldAlerts {
   }
 
   /**
-   * What fires and was sent here, by us or by somebody for us: after a start, and now and then, since the other relay or a
-   * message from memory may have sent it.
+   * Loads the firing alerts that were sent to this channel. It runs at startup and periodically, because the other
+   * relay or a direct delivery may have sent some.
    */
   async readFiring(signal: AbortSignal): Promise<void> {
     const { store } = this.#parts
@@ -288,7 +304,10 @@ class HeldAlerts {
     }
   }
 
-  /** What an earlier process sent of a short while ago, and what ended since. `about`: the incidents of a delivery. */
+  /**
+   * Loads the alerts that the previous process sent recently, including those that have ended since. `about` returns
+   * the incidents of a delivery.
+   */
   async readRecent(about: (delivery: number) => readonly Incident[], signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#parts
     const { wallMs, monoMs } = clock.now()
@@ -307,14 +326,14 @@ class HeldAlerts {
     }
   }
 
-  /** Of the same alert at another time. */
+  /** Reports whether this incident is a later occurrence of the alert than the tracked one. */
   #isNewer(fingerprint: string, incident: number): boolean {
     return (this.#held.get(fingerprint)?.incident ?? 0) < incident
   }
 
   #addRecent({ id, status, fingerprint, updatedMs }: Incident, shownUntilMs: number): void {
     if (status === 'notice') this.#held.set(`#${id}`, { incident: id, shownUntilMs })
-    // One that was over before it was sent was shown as a moment, and ends by itself.
+    // An alert that ended before it was sent went out as a one-off alert, which expires by itself.
     else if (
       status === 'resolved' &&
       this.#deliveriesOf(id).every(({ deliveredMs = updatedMs }) => deliveredMs >= updatedMs)
@@ -327,7 +346,7 @@ class HeldAlerts {
     const held = this.#held.get(key)
     if (held === undefined) return []
     const [incident] = this.#parts.store.listIncidents({ limit: 1, beforeId: held.incident + 1 })
-    // It cannot be read now, which says nothing of it.
+    // A failed read says nothing about the alert, so it stays tracked.
     if (incident?.id !== held.incident) return []
     const nowMs = this.#nowMs()
     const { shownUntilMs, overSinceMs = nowMs } = held
@@ -344,8 +363,8 @@ class HeldAlerts {
   }
 
   /**
-   * A channel that never had a message about it, but is now first in its chain, gets it as well: the channel may
-   * be new, or have another name.
+   * Reports whether an incident belongs on this channel. That includes a channel that never had a message about it but
+   * is now first in its chain, because the channel may be new or renamed.
    */
   #isHere(incident: Incident): boolean {
     if (!isRepeated(incident)) return false

@@ -9,14 +9,14 @@ import type { DirectJob } from './direct.ts'
 
 type WorkersParts = WorkerParts & { readonly gone: GoneChannels; readonly onGone: () => void }
 
-/** Container engines kill ten seconds after they asked for a stop. */
+/** Container engines kill a process ten seconds after asking it to stop. */
 const STOP_PATIENCE_MS = 5_000
 
-/** The workers of all channels: one each, begun and ended with the configuration. */
+/** Runs one worker per channel, and starts and stops workers as the configuration changes. */
 export class Workers {
   readonly #parts: WorkersParts
   readonly #workers = new Map<string, ChannelWorker>()
-  /** Those that end, and notifiers that are closed. */
+  /** The pending shutdowns of removed workers and replaced notifiers. */
   readonly #leaving = new Set<Promise<void>>()
   readonly #giveUp = new AbortController()
 
@@ -36,7 +36,7 @@ export class Workers {
     return this.#workers.get(channel)?.direct(job)
   }
 
-  /** Begins what is new, exchanges what changed, and ends what is gone. `kept`: what is known of each channel. */
+  /** Starts, updates and stops workers to match the configuration. `kept` holds the stored health of each channel. */
   use(setup: Setup, kept: ReadonlyMap<string, unknown>): void {
     for (const policy of setup.policy.channels) {
       const notifier = setup.notifier(policy.name)
@@ -54,8 +54,8 @@ export class Workers {
   }
 
   /**
-   * Calls that are under way have a few seconds to come to their end, or until `signal` aborts; nothing is waited for after
-   * that. What was given up is sent by the next process.
+   * Gives calls in flight a few seconds to finish, or until `signal` aborts, and then abandons them. The next process
+   * resends the abandoned messages.
    */
   async stop(signal: AbortSignal): Promise<void> {
     const ended = new AbortController()
@@ -98,7 +98,10 @@ export class Workers {
     worker.start(kept)
   }
 
-  /** A call that is under way comes to its end; only then is what still waits given to others. */
+  /**
+   * Stops the worker of a removed channel. Its queued deliveries are only rerouted after the call in flight has
+   * finished.
+   */
   #end(name: string, worker: ChannelWorker): void {
     this.#workers.delete(name)
     const ended = worker
@@ -122,8 +125,8 @@ export class Workers {
 const MAX_FIRING = 1_000
 
 /**
- * The last calls of a channel that is taken out of the configuration: what it would go on with by itself, such as a
- * message that is repeated until somebody acknowledges it, could be ended by nobody later.
+ * Withdraws the open messages of a channel that is being removed. Some services repeat a message until it is
+ * acknowledged, and it could not be cancelled later.
  */
 async function takeBackAll(
   notifier: Notifier,
@@ -133,7 +136,7 @@ async function takeBackAll(
   if (notifier.edits !== 'end') return
   const open = ledger.run((work) => ({
     refs: forgetOpen(work, notifier.name),
-    // Nothing of it is shown.
+    // This message is a placeholder and is never displayed.
     message: canaryMessage('test', 'gone', work.setup.speaker, work.nowMs),
   }))
   if (!open.ok) return

@@ -16,7 +16,9 @@ import { announceUpdate, openNotifications } from './notifications.ts'
 
 // An event is held for each of its receivers (`announce`) until its group is due (`flushDue`).
 
-/** Puts an event on its way: it waits for its group, for the morning or for the other relay, once for each receiver. */
+/**
+ * Holds an event for each of its receivers until the group wait, quiet hours or the wait for the other relay is over.
+ */
 export function announce(work: Work, incident: Incident, kind: AlertEventKind, atMs: number): void {
   if (kind === 'update') return announceUpdate(work, incident)
   const event = eventOf(incident, kind, atMs)
@@ -42,12 +44,15 @@ function hold(work: Work, receiver: string, incident: Incident, event: AlertEven
   })
 }
 
-/** The end of the quiet hours that are now. */
+/** Returns the time at which the current quiet hours end. */
 export function quietEndMs({ nowMs, setup }: Work): number {
   return nextMinuteMs(setup.policy.quietHours?.toMinute ?? 0, setup.quietMinute(nowMs), nowMs)
 }
 
-/** An end is notified to whoever was notified of the begin, however loud it was then. */
+/**
+ * Returns the receivers of an event. A resolution also goes to every receiver that was notified of the alert, at any
+ * severity.
+ */
 function receiversOf({ rows, setup }: Work, incident: Incident, kind: AlertEventKind): readonly string[] {
   const receivers = receiversFor(setup.routing, incident)
   if (kind !== 'resolved') return receivers
@@ -61,17 +66,17 @@ function receiversOf({ rows, setup }: Work, incident: Incident, kind: AlertEvent
   return [...receivers, ...notified]
 }
 
-/** Events a turn: what is looked at in one transaction. */
+/** The maximum number of events that one transaction processes. */
 const MAX_FLUSHED = 100
 
 export type Flushed = {
-  /** More may be due. */
+  /** True if more events may be due. */
   readonly more: boolean
-  /** Events of which the other relay must be asked first. */
+  /** The keys of events that the other relay must be asked about first. */
   readonly ask: readonly string[]
 }
 
-/** Puts on its way what has waited for its group, for the morning or for the other relay. */
+/** Creates notifications for the held events whose wait is over. */
 export function flushDue(work: Work, relay: Relay): Flushed {
   const limit = MAX_FLUSHED + relay.asking
   const due = work.rows.dueHeld(work.nowMs, limit)
@@ -102,7 +107,7 @@ function groupsOf(due: readonly HeldEvent[]): Iterable<readonly HeldEvent[]> {
   return groups.values()
 }
 
-/** The receiver was taken out of the configuration: whoever has its alerts now is notified. */
+/** Routes events again after their receiver was removed from the configuration. */
 function reroute(work: Work, held: readonly HeldEvent[]): void {
   work.rows.removeHeld(held.map(({ id }) => id))
   for (const { incident: id, kind, atMs } of held) {
@@ -110,7 +115,7 @@ function reroute(work: Work, held: readonly HeldEvent[]): void {
   }
 }
 
-/** `waiting`: how many stay held until the other relay has answered. */
+/** Flushes one group. `waiting` is the number of events that stay held until the other relay responds. */
 function flushGroup(
   work: Work,
   receiver: ReceiverPolicy,
@@ -151,12 +156,12 @@ function flushGroup(
   return { ask, waiting }
 }
 
-/** The incidents of these events, with whether they are muted looked at once more. */
+/** Loads the incidents of these events and re-evaluates whether they are muted. */
 function heardIncidents(work: Work, held: readonly HeldEvent[]): readonly Incident[] {
   return work.rows.incidents([...new Set(held.map(({ incident }) => incident))]).map((incident) => {
     if (incident.status === 'resolved' && incident.told) return incident
     const cause = work.muting.causeOf(work.rows, incident, work.nowMs)
-    // One that ended while it was muted stays muted.
+    // An incident that was resolved while muted stays muted.
     if (cause === undefined && incident.status === 'resolved') return incident
     const next = muted(incident, cause, work.nowMs)
     if (next === incident) return incident
@@ -189,7 +194,7 @@ function staysQuiet({ nowMs, setup }: Work, { severity }: Incident): boolean {
   return isQuiet(setup.policy.quietHours, severity, setup.quietMinute(nowMs))
 }
 
-/** It counts as notified all the same: its end has to be sent, too. */
+/** Marks an incident as notified although the other relay delivered it, so that its resolution is sent too. */
 function sentByOtherRelay(work: Work, incident: Incident, event: AlertEvent): void {
   addLines(work, incident.id, [{ kind: 'sent', sentence: `The other relay has delivered it (${event.kind}).` }])
   if (!incident.told) work.rows.updateIncident(notifiedNow(incident, work.setup.policy.remindEveryMs, work.nowMs))

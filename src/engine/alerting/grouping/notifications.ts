@@ -15,16 +15,16 @@ import type { ReceiverPolicy } from '../../../core/alerts/policy.ts'
 import { list, spell } from '../../../core/phrase.ts'
 import { addLines, type Work } from '../ledger.ts'
 
-// A notification takes a group of events along a receiver's chain: it opens, queues a delivery for each channel of a
-// step, and is reviewed whenever a delivery ends or its time is up.
+// A notification takes a group of events through a receiver's escalation chain. It queues a delivery for each channel
+// of a step, and is reviewed whenever a delivery ends or the step times out.
 
 export type Group = { readonly receiver: ReceiverPolicy; readonly group: string; readonly digest: boolean }
 
-/** More deliveries about one incident than a chain ever has steps and channels. */
+/** This exceeds the number of deliveries that any chain creates for one incident. */
 const MAX_DELIVERIES = 100
 const UPLINK_DOWN: OwnAlertName = 'WatchdogUplinkDown'
 
-/** Puts events of a group on their way along the chain of its receiver, and notes that their incidents are sent. */
+/** Starts the receiver's escalation chain for a group of events, and marks their incidents as notified. */
 export function openNotifications(
   work: Work,
   group: Group,
@@ -67,11 +67,11 @@ function openNotification(
     events,
   )
   if (posts.length === 0) return leaveUndelivered(work, notification, receiver, events, about)
-  // Every channel has it already, by another receiver: nothing will come back that would move this one.
+  // Every channel already has these events from another receiver, so no delivery result will trigger a review.
   if (post(work, notification, posts, events, about) === 0) reviewNotification(work, notification.id)
 }
 
-/** That our own uplink is down can be reported by what needs no uplink, whoever else is to have it. */
+/** Adds all local channels for an alert about the watchdog's own uplink, because only they can deliver it. */
 function withLocal({ setup }: Work, posts: readonly Post[], about: readonly Incident[]): readonly Post[] {
   if (!about.some(({ source, labels }) => source === 'own' && labels.alertname === UPLINK_DOWN)) return posts
   const local = setup.policy.channels.filter(
@@ -80,7 +80,7 @@ function withLocal({ setup }: Work, posts: readonly Post[], about: readonly Inci
   return [...posts, ...local.map(({ name }) => ({ channel: name, step: 0 }))]
 }
 
-/** An end goes as far along the chain as the begin went. */
+/** Returns the escalation step that the firing alerts reached, so that their resolution goes equally far. */
 function reachedStep({ listDeliveries }: Work, receiver: string, events: readonly AlertEvent[]): number {
   let reached = 0
   for (const incident of incidentsOf(events.filter(({ kind }) => kind === 'resolved'))) {
@@ -91,7 +91,7 @@ function reachedStep({ listDeliveries }: Work, receiver: string, events: readonl
   return reached
 }
 
-/** No channel of the receiver is configured any more: it is a dead letter, since somebody was to have it. */
+/** Records a dead letter for a receiver that no longer has any configured channel. */
 function leaveUndelivered(
   work: Work,
   notification: Notification,
@@ -115,7 +115,7 @@ const HAS: readonly (DeliveryState | undefined)[] = ['delivered', 'dropped']
 const BEGINS: readonly AlertEventKind[] = ['firing', 'escalated', 'reminder']
 const MAX_STEPS = 50
 
-/** Moves the chains whose next step is due. Answers whether more may be due. */
+/** Advances the escalation chains whose next step is due. Returns true if more may be due. */
 export function takeSteps(work: Work): boolean {
   const due = work.rows.dueNotifications(work.nowMs, MAX_STEPS)
   for (const { id } of due) reviewNotification(work, id)
@@ -126,7 +126,7 @@ export function reviewNotificationsOf(work: Work, incident: number): void {
   for (const { id } of work.rows.openNotificationsOf(incident)) reviewNotification(work, id)
 }
 
-/** Looks whether a chain is done, goes on by a step, or is at its end. */
+/** Decides whether a notification is confirmed, escalates by one step, or has exhausted its chain. */
 export function reviewNotification(work: Work, id: number): void {
   const notification = work.rows.notification(id)
   if (notification?.state !== 'open') return
@@ -182,7 +182,7 @@ function takeStep(
   post(work, next, posts, events, about)
 }
 
-/** A due time that has passed, where there is no step left to take, must not be found due for ever. */
+/** Clears a past due time if no step is left, so that the notification is not selected as due forever. */
 function restUntilOutcome({ rows, nowMs }: Work, notification: Notification, nextStep: number | undefined): void {
   if (nextStep !== undefined || notification.nextStepMs === undefined || notification.nextStepMs > nowMs) return
   const { nextStepMs: _, ...rest } = notification
@@ -194,15 +194,15 @@ function ended(notification: Notification, state: 'confirmed' | 'exhausted'): No
   return { ...rest, state }
 }
 
-/** The incidents whose begin it reports, and that still fire and are not muted. */
+/** Returns the incidents that these events report as firing, and that are still firing and not muted. */
 function begunAndOn(events: readonly AlertEvent[], about: readonly Incident[]): readonly Incident[] {
   const begun = new Set(events.filter(({ kind }) => BEGINS.includes(kind)).map(({ incident }) => incident))
   return about.filter(({ id, status, muted }) => begun.has(id) && status === 'firing' && muted === undefined)
 }
 
 /**
- * Whether a channel of the chain so far that had all of it already, by another receiver, has delivered it. Who has the
- * end of something has all of it.
+ * Reports whether a channel in the chain so far has delivered all these events on behalf of another receiver. A
+ * delivered resolution covers all events of its incident.
  */
 function isElsewhere(
   work: Work,
@@ -227,7 +227,9 @@ function isElsewhere(
   )
 }
 
-/** One delivery for each channel; what a channel has or had already it is not given again. Answers how many were made. */
+/**
+ * Queues one delivery per channel, without the events that the channel already has. Returns the number of deliveries.
+ */
 function post(
   work: Work,
   notification: Notification,
@@ -278,7 +280,7 @@ function newDelivery(
   }
 }
 
-/** Whoever is notified now of a begin whose end is known is notified of both, so that the end is not notified a second time. */
+/** Adds the resolutions of incidents that have already ended, so that they are not sent again in a separate message. */
 function withEnds(events: readonly AlertEvent[], about: readonly Incident[]): readonly AlertEvent[] {
   const ends = about
     .filter(({ status, muted }) => status === 'resolved' && muted === undefined)
@@ -286,7 +288,7 @@ function withEnds(events: readonly AlertEvent[], about: readonly Incident[]): re
   return [...events, ...ends.filter(({ key }) => !events.some((event) => event.key === key))]
 }
 
-/** A channel that has the end of an incident, or is to have it, gets nothing else about it any more. */
+/** Drops the events of incidents whose resolution is already queued or delivered on this channel. */
 function worthSendingOn(
   { rows }: Work,
   channel: string,
@@ -304,14 +306,14 @@ function worthSendingOn(
   })
 }
 
-/** Changes that come one after the other make one edit. */
+/** Changes within this time are combined into one edit. */
 const EDIT_DELAY_MS = 3_000
-/** Whose it is: no receiver's, since it goes wherever a message about the incident is. */
+/** Edits have no receiver, because they go to every channel that shows a message about the incident. */
 const NOBODY = ''
 
 /**
- * Changes the messages about an incident where channels can do that, with all incidents that they show. A message that
- * is still on its way covers it anyway. `only`: on this channel.
+ * Queues an edit of each message that shows an incident, on channels that support editing. The edit covers all
+ * incidents of the message, and is skipped if a queued message will cover it. `only` limits this to one channel.
  */
 export function announceUpdate(work: Work, incident: Incident, only?: string): void {
   const { rows, setup, nowMs } = work
@@ -361,17 +363,22 @@ function needsSomebody({ status, acknowledged }: Incident): boolean {
   return status === 'firing' && acknowledged === undefined
 }
 
-/** Stands for a channel where none is configured at all. */
+/** The placeholder channel name that is used if no channel is configured. */
 export const NO_CHANNEL = 'none'
-/** Stored dead letters are recognised by these words: they must not change. */
+/** Stored dead letters are recognized by this text, so it must not change. */
 const NO_CHANNEL_OF = 'No channel of the receiver'
 
-/** Whether a dead letter never had a channel. The name is not enough: a real channel may be called `none`. */
+/**
+ * Reports whether a dead letter never had a channel. The name is not enough, because a real channel may be called
+ * `none`.
+ */
 export function hadNoChannel({ channel, lastError }: Delivery): boolean {
   return channel === NO_CHANNEL && lastError?.sentence.startsWith(NO_CHANNEL_OF) === true
 }
 
-/** A delivery becomes a dead letter: the timeline says why, and the next step of the chain takes over. */
+/**
+ * Turns a delivery into a dead letter, records the reason in the timeline, and lets the next escalation step take over.
+ */
 export function bury(work: Work, delivery: Delivery, code: string, sentence: string): void {
   const letter = dead(delivery, code, sentence)
   work.rows.updateDelivery(letter)
@@ -379,7 +386,7 @@ export function bury(work: Work, delivery: Delivery, code: string, sentence: str
   const line = isNobodys ? sentence : `It could not be delivered by ${delivery.channel}: ${sentence}`
   addLines(work, incidentsOf(work.rows.deliveryEvents(delivery.id)), [{ kind: 'failed', sentence: line }])
   const { channel } = delivery
-  // Whoever has no channel knows that; `config check` says so as well.
+  // A missing channel raises no alert, because the operator chose that and `config check` reports it.
   if (!isNobodys) {
     work.after(() =>
       work.effects.observe({

@@ -22,29 +22,29 @@ export type HeartbeatsInParts = {
   readonly clock: Clock
   readonly store: AlertStore
   readonly expectations: readonly Expectation[]
-  /** Hands alerts over: to the inbox. What it does not take is handed over again. */
+  /** Passes alerts to the inbox. Alerts that are not accepted are retried. */
   readonly emit: (updates: readonly AlertUpdate[]) => Promise<CommitOutcome>
-  /** A sender is in another state now. */
+  /** Called when the state of a sender changes. */
   readonly onChange?: (name: string, state: HeartbeatInStatus['state']) => void
 }
 
-/** The longest time between two looks: for noticing that we stood still ourselves, and for trying again what failed. */
+/** The longest time between two checks. Regular checks detect a stall of this process and retry failed writes. */
 export const LOOK_EVERY_MS = 15_000
-/** A look that is later than this was kept from running: what was sent to us meanwhile may be lost. */
+/** A check that is later than this means that the process stalled, so incoming heartbeats may have been lost. */
 export const STOOD_STILL_MS = 30_000
 
 const GONE_QUIET = 'Alertmanager reports that its heartbeat alert is no longer firing: its Prometheus has stopped.'
 
-/** The dead man's switch: whose signs of life are expected, and what is to be reported when they stop. */
+/** A dead man's switch. It tracks the expected heartbeats and raises alerts when they stop. */
 export class HeartbeatsIn implements Port {
   readonly #parts: HeartbeatsInParts
   readonly #timer: WakeTimer
   readonly #kept: KeptRows
   readonly #rows = new Map<string, Watched>()
   #expectations = new Map<string, Expectation>()
-  /** What shows the life of those that an alert does. */
+  /** The matchers of each expectation whose heartbeat arrives as an alert. */
   #signs: readonly (readonly [Expectation, readonly Matcher[]])[] = []
-  /** Since when we listen without a gap. */
+  /** The time since which the process has been listening without interruption. */
   #graceFrom: At
   #lookedAt: At
   #handingOver: Promise<void> | undefined
@@ -58,7 +58,7 @@ export class HeartbeatsIn implements Port {
     this.#lookedAt = this.#graceFrom
   }
 
-  /** Takes up what was known when the process last ended. */
+  /** Restores the state that the previous process stored. */
   start(): void {
     const now = this.#parts.clock.now()
     this.#graceFrom = now
@@ -67,7 +67,7 @@ export class HeartbeatsIn implements Port {
     this.reconfigure(this.#parts.expectations)
   }
 
-  /** Those that stay keep what is known of them; what fires about one that is gone is resolved. */
+  /** Applies new expectations. Remaining senders keep their state, and the alerts of removed senders are resolved. */
   reconfigure(expectations: readonly Expectation[]): void {
     const now = this.#parts.clock.now()
     this.#expectations = new Map(expectations.map((expectation) => [expectation.name, expectation]))
@@ -91,7 +91,7 @@ export class HeartbeatsIn implements Port {
   }
 
   takesAlert(update: AlertUpdate, atWallMs: number): boolean {
-    // What we say ourselves is no sign of life of anybody.
+    // The watchdog's own alerts never count as heartbeats.
     if (update.source !== 'alertmanager' && update.source !== 'generic') return false
     const labels = matchedLabels(update)
     const signs = this.#signs.filter(([, matchers]) => matchesAll(matchers, labels))
@@ -109,7 +109,7 @@ export class HeartbeatsIn implements Port {
     )
   }
 
-  /** Writes down what is known. What could not be handed over is owed by the next start. */
+  /** Saves the state. Alerts that could not be emitted are emitted after the next start. */
   async close(): Promise<void> {
     this.#closed = true
     this.#timer.cancel()
@@ -122,7 +122,8 @@ export class HeartbeatsIn implements Port {
     const now = this.#parts.clock.now()
     this.#noticeStandstill(now)
     const row = this.#rows.get(name) ?? expected(name, now)
-    // How long it was on its way (in the inbox, over a restart): from the wall clock, which is all that it brought.
+    // The heartbeat may have been delayed in the inbox or by a restart. It only carries a wall clock time, so the delay
+    // is computed from that.
     const lateMs = Math.max(0, now.wallMs - atWallMs)
     const at: At = { wallMs: now.wallMs - lateMs, bootId: now.bootId, monoMs: now.monoMs - lateMs }
     this.#put(takeBeat(expectation, row, beat, at))
@@ -147,7 +148,7 @@ export class HeartbeatsIn implements Port {
   }
 
   #noticeStandstill(now: At): void {
-    // In a lab's scaled time a short delay of the machine is a long one.
+    // In a lab with scaled time, a short real delay appears as a long one.
     const limitMs = LOOK_EVERY_MS + STOOD_STILL_MS * Math.max(1, this.#parts.clock.pace)
     const quietMs = elapsedMs(this.#lookedAt, now)
     this.#lookedAt = now
@@ -164,7 +165,9 @@ export class HeartbeatsIn implements Port {
     if (before === undefined || stateOf(before) !== state) this.#parts.onChange?.(row.name, state)
   }
 
-  /** Decided and written down, the alerts leave; one batch at a time. What is not taken stays owed until the next look. */
+  /**
+   * Emits the stored pending alerts, one batch at a time. A batch that is not accepted is retried at the next check.
+   */
   #handOver(): void {
     if (this.#handingOver !== undefined) return
     const updates = [...this.#rows.values()].flatMap(({ owed }) => owed)
@@ -185,7 +188,7 @@ export class HeartbeatsIn implements Port {
     const taken = new Set(updates)
     for (const [name, row] of this.#rows) this.#rows.set(name, handedOver(row, taken))
     this.#kept.save(this.#rows, false)
-    // What was decided while these were on their way.
+    // Emit the alerts that were raised while this batch was in flight.
     if (!this.#closed) this.#handOver()
   }
 
@@ -197,7 +200,10 @@ export class HeartbeatsIn implements Port {
   }
 }
 
-/** Undefined where no alert shows its life, or where one matcher is none: it would match by the rest. */
+/**
+ * Returns undefined if the expectation has no matchers or one of them is invalid, because the remaining ones would
+ * match too much.
+ */
 function matchersOf({ alertMatchers = [] }: Expectation): readonly Matcher[] | undefined {
   const matchers = alertMatchers.flatMap((text) => {
     const parsed = parseMatcher(text)
@@ -206,10 +212,10 @@ function matchersOf({ alertMatchers = [] }: Expectation): readonly Matcher[] | u
   return matchers.length === 0 || matchers.length < alertMatchers.length ? undefined : matchers
 }
 
-/** A sign of life that changes nothing else is written down no more often than this. */
+/** The minimum interval between writes for heartbeats that change nothing but the timestamp. */
 const KEEP_EVERY_MS = 10_000
 
-/** The rows of whose signs of life are expected, on disk. What the disk does not take is written the next time. */
+/** Persists the state of the expected heartbeats. A failed write is retried on the next save. */
 class KeptRows {
   readonly #store: AlertStore
   readonly #written = new Map<string, Watched>()
@@ -218,7 +224,7 @@ class KeptRows {
     this.#store = store
   }
 
-  /** A row that another version left in another form is left out: its sender counts as new. */
+  /** Loads the rows. A row in another version's format is skipped, so its sender counts as new. */
   load(): readonly Watched[] {
     const read = this.#store.transact((rows) => rows.kept('heartbeat'))
     if (!read.ok) return []
@@ -227,7 +233,7 @@ class KeptRows {
     return found
   }
 
-  /** `all`: every sign of life, too. */
+  /** Saves the changed rows. If `all` is true, it also saves rows in which only the timestamp changed. */
   save(rows: ReadonlyMap<string, Watched>, all: boolean): void {
     const changed = [...rows.values()].filter((row) => this.#matters(row, all))
     const gone = [...this.#written.keys()].filter((name) => !rows.has(name))

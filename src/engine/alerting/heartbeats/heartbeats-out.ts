@@ -7,7 +7,7 @@ import { WakeTimer } from '../../wake-timer.ts'
 export type HeartbeatOut = {
   readonly sender: HeartbeatSender
   readonly everyMs: number
-  /** What the service takes; by default as many as the strictest of them. */
+  /** The service's rate limit. It defaults to the strictest limit of all supported services. */
   readonly maxPerMinute?: number
 }
 
@@ -16,18 +16,24 @@ export type HeartbeatFailure = { readonly code: string; readonly sentence: strin
 type HeartbeatsOutParts = {
   readonly clock: Clock
   readonly senders: readonly HeartbeatOut[]
-  /** What may be said of our health now. Cheap: it is asked every few seconds. */
+  /** Returns the current health. It must be cheap, because it is called every few seconds. */
   readonly prove: () => HealthProof
-  /** Who says it: the name of this watchdog. */
+  /** The name of this watchdog, which is reported as the sender. */
   readonly name: string
-  /** A heartbeat could not be sent, tries and all, or for another reason than before; undefined: it can be again. */
+  /**
+   * Called when a heartbeat fails after all retries, or fails for a new reason. `failure` is undefined when it works
+   * again.
+   */
   readonly onFailing?: (heartbeat: string, failure: HeartbeatFailure | undefined) => void
 }
 
-/** News of our health within this time are one: what goes wrong seldom does so alone. */
+/** Health changes within this time are reported together, because failures rarely come alone. */
 export const GATHER_MS = 250
 
-/** Reports to outside services regularly that the watchdog is healthy, while that is proved; and at once when it is not. */
+/**
+ * Sends regular heartbeats to external services while the watchdog is verified healthy, and reports at once when it is
+ * not.
+ */
 export class HeartbeatsOut {
   readonly #parts: HeartbeatsOutParts
   readonly #gather: WakeTimer
@@ -49,14 +55,14 @@ export class HeartbeatsOut {
     for (const out of this.#parts.senders) this.#begin(out, undefined)
   }
 
-  /** Something has happened that may affect health: if it has changed, a heartbeat leaves now. */
+  /** Schedules a health check. If the health has changed, a heartbeat is sent immediately. */
   healthMayHaveChanged(): void {
     if (this.#gathering || !this.#started) return
     this.#gathering = true
     this.#gather.in(GATHER_MS)
   }
 
-  /** One of the same name takes the place of the old one, with the count of what it sent. */
+  /** Replaces the senders. A sender with an existing name inherits the rate limit state of the old one. */
   reconfigure(senders: readonly HeartbeatOut[]): void {
     const before = new Map(this.#loops)
     this.#loops.clear()
@@ -71,7 +77,7 @@ export class HeartbeatsOut {
     return [...this.#loops.values()].map((loop) => loop.status())
   }
 
-  /** Nothing is said at the end: whoever listens notices the silence, and that is the truth. */
+  /** Stops without a final heartbeat, so that the service correctly notices that the watchdog is gone. */
   async close(): Promise<void> {
     this.#gather.cancel()
     this.#started = false
@@ -85,20 +91,20 @@ export class HeartbeatsOut {
   }
 }
 
-/** How long at most until our health is looked at, though nobody said that it may have changed. */
+/** The longest time between two health checks if no change is signalled. */
 export const LOOK_EVERY_MS = 10_000
-/** Longer than any sender's own limit: one that hangs all the same costs a heartbeat, not all of them. */
+/** This exceeds every sender's own timeout. A sender that hangs anyway then loses only one heartbeat. */
 export const CALL_LIMIT_MS = 90_000
-/** After a heartbeat that failed, unless the next one is due before. */
+/** The retry delays after a failed heartbeat. A retry is skipped if the next heartbeat is due first. */
 export const RETRY_AFTER_MS = [2_000, 8_000] as const
-/** A look that is later than this was kept from running, as everything else was. */
+/** A check that is later than this means that the whole process stalled. */
 export const STOOD_STILL_MS = 30_000
-/** So long after that, what looks bad may only be old. */
+/** For this long after a stall, an unhealthy result may only reflect stale data. */
 export const SETTLES_IN_MS = 45_000
 
 type CallKind = 'start' | 'beat'
 
-/** The heartbeats of one sender, one after the other. */
+/** Sends the heartbeats of one sender sequentially. */
 class HeartbeatLoop {
   readonly #parts: HeartbeatsOutParts
   readonly #out: HeartbeatOut
@@ -107,18 +113,18 @@ class HeartbeatLoop {
   readonly #greets: boolean
   #running: Promise<void> | undefined
   #nap = new AbortController()
-  /** When the next regular one is due. */
+  /** The time at which the next regular heartbeat is due. */
   #dueMs: number
-  /** What the last one said, delivered or not. */
+  /** The health that the last heartbeat reported, whether or not it was delivered. */
   #said: boolean | undefined
-  /** Tries of it that failed, and when the next may be made. */
+  /** The number of failed attempts for the current heartbeat. */
   #failed = 0
   #retryAtMs: number | undefined
   #last: { readonly wallMs: number; readonly outcome: BeatOutcome } | undefined
   #failing: string | undefined
   #settledAtMs = 0
 
-  /** `before`: who had this name until now. */
+  /** `before` is the loop that this one replaces after a reload. */
   constructor(parts: HeartbeatsOutParts, out: HeartbeatOut, before: HeartbeatLoop | undefined) {
     this.#parts = parts
     this.#out = out
@@ -133,7 +139,7 @@ class HeartbeatLoop {
     this.#running = this.#run()
   }
 
-  /** Looks at our health now. */
+  /** Checks the health immediately. */
   lookNow(): void {
     this.#nap.abort()
   }
@@ -171,7 +177,7 @@ class HeartbeatLoop {
     if (nowMs - dueMs > STOOD_STILL_MS * Math.max(1, clock.pace)) this.#settledAtMs = nowMs + SETTLES_IN_MS
   }
 
-  /** How long until something is to be sent, if our health stays as it is. */
+  /** Returns the time until the next heartbeat, assuming that the health does not change. */
   #waitMs(proof: HealthProof): number {
     const nowMs = this.#parts.clock.now().monoMs
     if (proof.early || (!proof.well && nowMs < this.#settledAtMs)) return LOOK_EVERY_MS
@@ -224,7 +230,7 @@ class HeartbeatLoop {
     return outcome
   }
 
-  /** One call that ends, whatever the sender does. */
+  /** Calls the sender with a timeout, so that the call always returns. */
   async #within(kind: CallKind, report: HeartbeatReport): Promise<BeatOutcome> {
     const { sender } = this.#out
     const call = new AbortController()
@@ -238,7 +244,8 @@ class HeartbeatLoop {
     try {
       return await Promise.race([sending ?? limit, limit])
     } catch {
-      // An internal error in one sender: the others and its next try are not to suffer. What it threw may hold a secret.
+      // An internal error in one sender must not affect the others or its next attempt. The error may contain a secret,
+      // so it is not reported.
       return {
         ok: false,
         code: 'sender-failed',
@@ -251,13 +258,13 @@ class HeartbeatLoop {
   }
 }
 
-/** Healthchecks drops more than five a minute. */
+/** Healthchecks drops pings beyond five per minute. */
 export const MAX_PER_MINUTE = 5
 const MINUTE_MS = 60_000
-/** Nobody outside may silence us for longer than this. */
+/** The longest backoff that an external service can impose. */
 const MAX_HOLD_MS = 300_000
 
-/** When one sender may send again. Times are of the monotonic clock, in milliseconds. */
+/** Limits the rate of one sender. Times are monotonic milliseconds. */
 class Pace {
   readonly #max: number
   #sentMs: readonly number[] = []
@@ -271,7 +278,7 @@ class Pace {
     this.#sentMs = [...this.#sentMs, atMs].slice(-this.#max)
   }
 
-  /** The service said when it wants to hear of us again. */
+  /** Applies a backoff that the service requested. */
   holdUntil(atMs: number, nowMs: number): void {
     this.#heldUntilMs = Math.min(atMs, nowMs + MAX_HOLD_MS)
   }

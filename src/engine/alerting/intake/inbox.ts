@@ -8,16 +8,16 @@ import type { Work } from '../ledger.ts'
 import { writeStep } from './incidents.ts'
 
 const MAX_ROWS = 64
-/** After so long a turn takes no further row. */
+/** A turn stops taking rows after this time. */
 const TURN_MS = 4
-/** Rows that failed and are left where they are; more than this means that it is not the rows. */
+/** The maximum number of failing rows to skip. More failures than this suggest that the rows are not the cause. */
 const MAX_SKIPPED = 100
 
-/** Takes rows out of the inbox, a few a turn. A row that fails stays in the inbox and keeps no other from its way. */
+/** Processes a few inbox rows per turn. A row that fails stays in the inbox and does not block the others. */
 export class InboxSlice {
   readonly #clock: Clock
   readonly #skipped = new Set<number>()
-  /** After an internal error: so many rows, one a turn, to find the one that causes it. */
+  /** The number of rows still to process one per turn, in order to find the row that caused an internal error. */
   #singly = 0
   #at: number | undefined
 
@@ -25,7 +25,7 @@ export class InboxSlice {
     this.#clock = clock
   }
 
-  /** Answers whether there is more. */
+  /** Processes some rows, and returns true if more may be left. */
   take(work: Work): boolean {
     const begunMs = this.#clock.now().monoMs
     this.#at = undefined
@@ -33,7 +33,8 @@ export class InboxSlice {
     work.after(() => {
       this.#singly = singly
     })
-    // Twice as many each time: a row may hold one alert or fifty, and what is read and not taken is read again.
+    // The batch size doubles each time, because a row may hold one alert or fifty, and unprocessed rows must be read
+    // again.
     for (let count = 1; count <= MAX_ROWS; count *= 2) {
       const rows = work.rows.inbox(count + this.#skipped.size).filter(({ id }) => !this.#skipped.has(id))
       for (const row of rows) {
@@ -47,8 +48,8 @@ export class InboxSlice {
   }
 
   /**
-   * After a turn that threw: `looking` for the row that causes the error, or which it was; that one is skipped until the
-   * next start. Undefined where it is no row.
+   * Handles a turn that threw. Returns `looking` while it searches for the failing row, then that row's ID. The row is
+   * skipped until the next start. Returns undefined if no row caused the error.
    */
   failed(): number | 'looking' | undefined {
     const at = this.#at
@@ -107,7 +108,10 @@ function stepsOf(work: Work, heard: AlertUpdate, heardMs: number) {
   return takeUpdate(update, known, heardMs)
 }
 
-/** What Alertmanager brings back with a severity that only we have given it is the alert that we know without. */
+/**
+ * Maps an alert that Alertmanager sent back to the original alert, by removing a severity label that the watchdog
+ * added.
+ */
 function asItLeft(rows: Work['rows'], update: AlertUpdate): AlertUpdate {
   if (update.source !== 'alertmanager' || rows.lastIncident(update.fingerprint) !== undefined) return update
   const bare = withoutSeverity(update)

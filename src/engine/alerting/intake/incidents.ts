@@ -7,11 +7,11 @@ import { announce, quietEndMs } from '../grouping/groups.ts'
 import { reviewNotificationsOf } from '../grouping/notifications.ts'
 import { addLines, type Work } from '../ledger.ts'
 
-// Incidents are written here, and looked at again when a reminder is due or what mutes them has changed.
+// This file writes incidents, and re-evaluates them when a reminder is due or their muting has changed.
 
 const DISABLED: Line = { kind: 'muted', sentence: 'Nobody is notified: the alert is disabled in the configuration.' }
 
-/** Writes down what came of something for one incident, and puts its events on their way. */
+/** Stores one change of an incident and announces its events. */
 export function writeStep(work: Work, step: IncidentStep, atMs = work.nowMs): Incident {
   const fresh = !hasRow(step.incident)
   const cause = fresh ? work.muting.causeOf(work.rows, step.incident, work.nowMs) : undefined
@@ -38,7 +38,10 @@ function isDisabled({ setup }: Work, { source, labels }: Incident): boolean {
   return source === 'own' && setup.policy.disabled.includes(labels.alertname ?? '')
 }
 
-/** A source that begins inhibits what fires already; one that ends gives back what it had inhibited. */
+/**
+ * Schedules a muting sweep. A new source alert inhibits alerts that are already firing, and a resolved one releases
+ * them.
+ */
 function lookAgain(work: Work, incident: Incident, inhibitedOthers: boolean): void {
   const inhibits = work.muting.inhibits(incident)
   if (inhibits && !inhibitedOthers) work.after(() => work.effects.lookAgain('firing'))
@@ -49,7 +52,7 @@ function lookAgain(work: Work, incident: Incident, inhibitedOthers: boolean): vo
 
 const MAX_REMINDED = 100
 
-/** Sends again what still fires and nobody has acknowledged. Answers whether more may be due. */
+/** Sends reminders for incidents that are still firing and unacknowledged. Returns true if more may be due. */
 export function remind(work: Work): boolean {
   const due = work.rows.remindersDue(work.nowMs, MAX_REMINDED)
   for (const incident of due) remindOf(work, incident)
@@ -73,7 +76,7 @@ function remindOf(work: Work, incident: Incident): void {
   if (nextMs !== undefined && !isStillOnItsWay(work, incident)) announce(work, incident, 'reminder', remindAtMs)
 }
 
-/** Nobody is reminded of what has not reached anybody yet. */
+/** Reports whether a notification is still undelivered, in which case no reminder is sent. */
 function isStillOnItsWay({ rows }: Work, { id }: Incident): boolean {
   return rows.openNotificationsOf(id).some((notification) => !rows.deliveriesOf(notification.id).some(hasArrived))
 }
@@ -81,26 +84,26 @@ function isStillOnItsWay({ rows }: Work, { id }: Incident): boolean {
 const SWEEP_PAGE = 100
 
 /**
- * Looks a page at a time at what is muted, after a silence or an incident that inhibits others has ended, or at all that
- * fires, after one has begun.
+ * Re-evaluates muting one page at a time. It scans the muted incidents after a silence or an inhibiting incident ends,
+ * and all firing incidents after one begins.
  */
 export class Sweep {
   readonly #from: { muted: number | undefined; firing: number | undefined } = { muted: 0, firing: 0 }
   readonly #again = { muted: false, firing: false }
 
-  /** One that is asked for while the last is under way begins when that is done. */
+  /** Requests a sweep. If one is already running, the new one starts after it. */
   ask(at: 'muted' | 'firing'): void {
     if (this.#from[at] === undefined) this.#from[at] = 0
     else this.#again[at] = true
   }
 
-  /** Before anything is decided: which silences there are now. */
+  /** Reloads the silences. It runs first in each turn, before any decision. */
   readSilences({ muting, rows, nowMs }: Work): false {
     if (muting.readSilences(rows, nowMs)) this.ask('muted')
     return false
   }
 
-  /** Answers whether more is to be looked at. */
+  /** Processes one page, and returns true if more are left. */
   look(work: Work): boolean {
     if (this.#from.muted !== undefined) this.#page(work, 'muted', (from) => work.rows.mutedIncidents(from, SWEEP_PAGE))
     else if (this.#from.firing !== undefined)
@@ -116,7 +119,7 @@ export class Sweep {
       else remindLater(work, incident)
     }
     const last = page.at(-1)
-    // Only once it is on disk, or the page would be left out.
+    // The cursor only advances after the commit, so that a failed page is not skipped.
     work.after(() => {
       this.#from[at] = page.length < SWEEP_PAGE || last === undefined ? this.#restart(at) : last.id
     })
@@ -129,7 +132,7 @@ export class Sweep {
   }
 }
 
-/** Reminders may be wanted only since the last reload. */
+/** Schedules a missing reminder, because a reload may have just enabled reminders. */
 function remindLater({ rows, setup, nowMs }: Work, incident: Incident): void {
   if (!incident.told || incident.remindAtMs !== undefined) return
   const remindAtMs = nextReminderMs(incident, setup.policy.remindEveryMs, nowMs)

@@ -12,16 +12,16 @@ import type { Routing } from '../../../core/alerts/routing/routing.ts'
 import type { AlertRows } from '../../../ports/alert-store.ts'
 
 const PAGE = 500
-/** Of inhibited by one that is inhibited by ...; a longer chain is a circle. */
+/** The longest chain of inhibitions to follow. A longer chain is assumed to be a cycle. */
 const MAX_INHIBITION_DEPTH = 8
-/** Of many sources that agree any is as good as another. */
+/** The maximum number of matching source alerts to examine, since any of them will do. */
 const MAX_TRIED = 64
 
 type Firing = { readonly severity: AlertSeverity; readonly keys: readonly string[]; readonly inhibitedBy?: number }
 
 /**
- * What mutes an alert: the silences, and the incidents that fire and inhibit others. Kept in memory by ids and keys only, and
- * read from disk again after a transaction that failed, or a new configuration.
+ * Tracks the silences and inhibiting incidents that mute alerts. It caches only IDs and keys, and reloads them from
+ * disk after a failed transaction or a configuration change.
  */
 export class Muting {
   #routing: Routing | undefined
@@ -43,7 +43,7 @@ export class Muting {
     this.#touched = false
   }
 
-  /** What was noted since `begin` was not written after all. */
+  /** Invalidates the cache if it was changed since `begin`, because those changes were not committed. */
   rollBack(): void {
     if (this.#touched) this.forget()
   }
@@ -63,7 +63,7 @@ export class Muting {
     this.readSilences(rows, nowMs)
   }
 
-  /** Answers whether one of those that were in force no longer is. */
+  /** Reloads the silences, and returns true if a previously active silence has ended. */
   readSilences(rows: AlertRows, nowMs: number): boolean {
     const before = this.#silenceIds
     this.#silences = rows.silences(nowMs).flatMap((silence) => readSilence(silence) ?? [])
@@ -73,7 +73,7 @@ export class Muting {
     return [...before].some((id) => !this.#silenceIds.has(id))
   }
 
-  /** To be called for every incident that is written. */
+  /** Updates the cache. It must be called for every incident that is written. */
   note(incident: Incident): void {
     this.#touched = true
     this.#put(incident)
@@ -98,7 +98,7 @@ export class Muting {
     }
   }
 
-  /** Whether an incident inhibits others while it fires. */
+  /** Reports whether an incident inhibits others while it fires. */
   inhibits(incident: Incident): boolean {
     return (this.#firing.get(incident.id)?.keys.length ?? 0) > 0
   }
@@ -117,7 +117,7 @@ export class Muting {
     return counts
   }
 
-  /** The incident that it is inhibited by: the one that is sent, at the end of the chain. */
+  /** Returns the inhibiting incident at the root of the chain, which is the one that is actually sent. */
   #sourceOf(incident: Incident | NewIncident): number | undefined {
     if (this.#routing === undefined) return undefined
     const own = 'id' in incident ? incident.id : undefined
@@ -129,7 +129,7 @@ export class Muting {
         if (tries > MAX_TRIED) break
         const root = source === own ? undefined : this.#rootOf(source, own)
         if (root === undefined) continue
-        // As it was, where that still holds.
+        // Keep the current source if it still applies.
         if (incident.muted?.by === 'inhibition' && incident.muted.id === root) return root
         if (found === undefined || root < found) found = root
       }

@@ -4,26 +4,26 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { SendOutcome } from '../../../ports/notifier.ts'
 import type { AlertObservation } from '../parts.ts'
 
-// What real deliveries show of the channels and the uplink, and how that is reported.
+// This file derives the health of the channels and the uplink from real deliveries, and reports changes.
 
-/** How a channel has fared: kept on disk, so that a restart neither forgets a failure nor the patience it was asked for. */
+/** The health of a channel. It is stored on disk, so that failures and requested backoffs survive a restart. */
 export type ChannelHealth = {
   readonly failures: number
   readonly failingSinceMs?: number
   readonly lastDeliveredMs?: number
   readonly lastError?: { readonly code: string; readonly sentence: string }
-  /** Wall clock; it is left alone until then. */
+  /** The wall clock time until which the channel is not retried. */
   readonly pausedUntilMs?: number
-  /** It was reported that the channel fails. */
+  /** True if the channel's failure has been reported. */
   readonly told?: boolean
 }
 
 export const UNTRIED: ChannelHealth = { failures: 0 }
 
-/** A channel that has failed for so long is reported. */
+/** A channel is reported once it has been failing for this long. */
 export const FAILING_MS = 900_000
 
-/** Failures that are the message's, not the channel's. */
+/** The failure codes that are caused by the message rather than the channel. */
 const OF_THE_MESSAGE: readonly string[] = ['rejected', 'too-large', 'aborted']
 
 export type Fared = { readonly health: ChannelHealth; readonly observation?: AlertObservation }
@@ -59,7 +59,10 @@ export function afterOutcome(
   }
 }
 
-/** What an earlier process kept; anything else counts as untried. A pause from a clock that stood wrong is cut short. */
+/**
+ * Parses the health that a previous process stored. Invalid data counts as an untried channel. An implausibly long
+ * pause, caused by a wrong clock, is dropped.
+ */
 export function keptHealth(value: unknown, nowMs: number, maxPauseMs: number): ChannelHealth {
   if (typeof value !== 'object' || value === null) return UNTRIED
   const { failures, failingSinceMs, lastDeliveredMs, lastError, pausedUntilMs, told } = value as Partial<ChannelHealth>
@@ -75,31 +78,31 @@ export function keptHealth(value: unknown, nowMs: number, maxPauseMs: number): C
   }
 }
 
-/** Nothing has got out for so long. */
+/** The uplink counts as down once nothing has been reachable for this long. */
 const UPLINK_DOWN_MS = 60_000
-/** A try that is older than this says nothing of now; longer than the longest wait between two tries. */
+/** Attempts older than this are ignored. It exceeds the longest retry delay. */
 const RECENT_MS = 1_200_000
 const UNREACHED: readonly string[] = ['unreachable', 'timeout']
 
 type Tried = { readonly atMs: number; readonly failingSinceMs: number | undefined }
 
 /**
- * Whether it is our own uplink that fails: every channel that leaves the site and was tried lately could not be reached,
- * and nothing got out for a minute. Times are those of a clock that nobody sets.
+ * Detects a failure of the watchdog's own uplink: every recently tried external channel has been unreachable for a
+ * minute. Times are monotonic.
  */
 export class Uplink {
   readonly #channels = new Map<string, Tried>()
-  /** After a start nobody knows what an earlier process has reported. */
+  /** Undefined after a start, because it is unknown what the previous process reported. */
   #down: boolean | undefined
 
-  /** What came of a try; answers what is to be reported of it. */
+  /** Records the result of an attempt, and returns the observation to report, if any. */
   note(channel: ChannelPolicy, outcome: SendOutcome, nowMs: number): AlertObservation | undefined {
     if (channel.local) return undefined
     const unreached = !outcome.ok && UNREACHED.includes(outcome.code)
     const failingSinceMs = unreached ? (this.#channels.get(channel.name)?.failingSinceMs ?? nowMs) : undefined
     this.#channels.set(channel.name, { atMs: nowMs, failingSinceMs })
     const recent = [...this.#channels].filter(([, { atMs }]) => nowMs - atMs < RECENT_MS)
-    // Any answer at all came through the uplink.
+    // Any response, even an error, proves that the uplink works.
     if (this.#down !== false && !unreached) {
       this.#down = false
       return { code: 'uplink-back', sentence: `The uplink works again: ${channel.name} could be reached.` }
@@ -115,7 +118,7 @@ export class Uplink {
     return { code: 'uplink-down', sentence }
   }
 
-  /** A channel that is configured no more says nothing. */
+  /** Forgets the channels that are no longer configured. */
   forget(isThere: (channel: string) => boolean): void {
     for (const name of this.#channels.keys()) if (!isThere(name)) this.#channels.delete(name)
   }
@@ -124,8 +127,8 @@ export class Uplink {
 const DEAD_LETTER_EVERY_MS = 3_600_000
 
 /**
- * Hands on what the alert path notices about itself. Dead letters only once an hour a channel: each may become an alert,
- * and an alert may become a dead letter.
+ * Forwards the alert path's observations about itself. Dead letters are reported at most once an hour per channel,
+ * because each report may raise an alert that becomes another dead letter.
  */
 export class Observer {
   readonly #clock: Clock

@@ -24,12 +24,12 @@ export type DrillParts = {
 type Kept = { readonly last?: DrillReport; readonly okMs?: number; readonly dueMs?: number; readonly failed?: boolean }
 
 const DAY_MS = 86_400_000
-/** After a start the channels are given a moment before they are tried. */
+/** The delay between startup and the first drill. */
 const SETTLE_MS = 30_000
 const MAX_SLEEP_MS = 3_600_000
 const STORE_KEY = 'state'
 
-/** Proves that the alert path works: by a marked message through every channel, at its times and when it is asked for. */
+/** Verifies the alert path by sending a drill message through every channel, on schedule and on request. */
 export class Drills {
   readonly #parts: DrillParts
   readonly #sleeper: Sleeper
@@ -50,7 +50,7 @@ export class Drills {
     return this.#kept.last
   }
 
-  /** When the last one was begun in which every leg worked. */
+  /** The start time of the last drill that succeeded on every channel. */
   get okMs(): number | undefined {
     return this.#kept.okMs
   }
@@ -75,7 +75,10 @@ export class Drills {
     await this.#loop
   }
 
-  /** Through one channel, or through each; one that is asked for while one runs is that one. Never rejects. */
+  /**
+   * Runs a drill on one channel or all of them. A request for a full drill joins one that is already running. Never
+   * rejects.
+   */
   drill(channel: string | undefined): Promise<DrillReport> {
     if (channel !== undefined) return this.#legs([channel])
     this.#running ??= this.#whole().finally(() => {
@@ -84,7 +87,7 @@ export class Drills {
     return this.#running
   }
 
-  /** The same for a mere test message: one try, and nothing of it is kept. */
+  /** Sends a test message. Unlike a drill, it is tried only once and its result is not stored. */
   async test(channel: string | undefined): Promise<readonly LegResult[]> {
     return Promise.all(this.#channels(channel).map((name) => this.#parts.canaries.leg(name, this.#message('test'), 1)))
   }
@@ -100,7 +103,7 @@ export class Drills {
     }
   }
 
-  /** When the next one is due: as it was written down, unless that is further ahead than the settings allow. */
+  /** Returns the stored time of the next drill, or a new time if the stored one is later than the settings allow. */
   #due(nowMs: number): number | undefined {
     const settings = this.#settings
     if (settings === undefined || this.#channels(undefined).length === 0) return undefined
@@ -114,7 +117,7 @@ export class Drills {
 
   #nextMs({ everyMs, atMinute }: DrillSettings, nowMs: number): number {
     if (atMinute === undefined) return nowMs + everyMs
-    // At that minute of the day that is nearest to a period from now.
+    // Choose the occurrence of that minute that is closest to one period from now.
     const earliestMs = nowMs + Math.max(0, everyMs - DAY_MS / 2)
     return nextMinuteMs(atMinute, this.#parts.localMinute(earliestMs), earliestMs)
   }
@@ -122,7 +125,8 @@ export class Drills {
   async #whole(): Promise<DrillReport> {
     const settings = this.#settings
     const nowMs = this.#parts.ledger.nowMs()
-    // Written first: a drill that ends the process must not be the first thing that the next one does.
+    // The next due time is stored first, so that a drill that crashes the process does not run again right after the
+    // restart.
     if (settings !== undefined) this.#keep({ ...this.#kept, dueMs: this.#nextMs(settings, nowMs) })
     const report = await this.#legs(this.#channels(undefined))
     if (this.#closed) return report
@@ -162,7 +166,10 @@ export class Drills {
     return policy.channels.map(({ name }) => name).filter(isThere)
   }
 
-  /** Where it cannot be written it is known in memory at least; the state has an alert of its own. */
+  /**
+   * Stores the drill state. If the write fails, the state stays in memory, and a separate alert reports the storage
+   * failure.
+   */
   #keep(kept: Kept): void {
     this.#kept = kept
     this.#parts.ledger.run((work) => work.rows.keep('drill', STORE_KEY, kept))
@@ -193,35 +200,35 @@ function keptOf(value: unknown): Kept {
 export type CanaryParts = {
   readonly clock: Clock
   readonly random: () => number
-  /** Answers whether the channel has room for it; undefined where there is no such channel. */
+  /** Queues a job for a channel. Returns false if its queue is full, and undefined if there is no such channel. */
   readonly give: (channel: string, job: DirectJob) => boolean | undefined
   readonly loops: (channel: string) => boolean
   readonly closing: AbortSignal
 }
 
-/** What went to Alertmanager has to be back by then. */
+/** A drill alert that was sent to Alertmanager must come back within this time. */
 const RETURN_MS = 120_000
 const MAX_TRIES = 3
 const MAX_WAIT_MS = 60_000
 
 type Sent = { readonly outcome: SendOutcome; readonly found: ReadBack | undefined }
 
-/** Sends marked messages through channels, and says of each what came of it and how that is known. */
+/** Sends drill and test messages through channels, and reports each result and how it was verified. */
 export class Canaries {
   readonly #parts: CanaryParts
-  /** Those that are expected back by the hook, by the key of their message. */
+  /** The callbacks for drill alerts that are expected back through the webhook, keyed by message key. */
   readonly #awaited = new Map<string, () => void>()
 
   constructor(parts: CanaryParts) {
     this.#parts = parts
   }
 
-  /** One came in by the hook. */
+  /** Handles a drill alert that came back through the webhook. */
   returned({ labels }: AlertUpdate): void {
     this.#awaited.get(labels.drill_id ?? '')?.()
   }
 
-  /** `tries`: how often a channel is tried that says "later". Never rejects. */
+  /** Sends a message through one channel, with up to `tries` attempts if the failure is temporary. Never rejects. */
   async leg(channel: string, message: Message, tries = MAX_TRIES): Promise<LegResult> {
     const { clock, loops } = this.#parts
     const begunMs = clock.now().monoMs
@@ -241,7 +248,7 @@ export class Canaries {
     }
   }
 
-  /** Resolves with whether it came back in time. */
+  /** Waits for a drill alert to come back. The promise resolves to false on timeout. */
   #await(key: string): { readonly promise: Promise<boolean>; readonly forget: () => void } {
     const ended = new AbortController()
     const promise = new Promise<boolean>((resolve) => {
@@ -294,7 +301,7 @@ async function sendAndLook(message: Message, line: Line): Promise<Sent> {
   return { outcome, found: ref === undefined ? undefined : await line.readBack?.(ref) }
 }
 
-/** It works, but only in part: who tries it wants to know. */
+/** Appends the note about a partial delivery to a successful result. */
 function withNote(leg: LegResult, note: string | undefined): LegResult {
   return note === undefined ? leg : { ...leg, sentence: `${leg.sentence} But ${note}.` }
 }

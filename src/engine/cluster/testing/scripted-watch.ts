@@ -11,7 +11,7 @@ export class ScriptedWatch implements ClusterWatch {
   readonly started: string[] = []
   readonly refreshed: Section[] = []
   readonly listeners = new Set<() => void>()
-  /** What comes of a start. */
+  /** Returns the result of starting a guest. */
   onStart: (guest: string, signal?: AbortSignal) => Promise<ApiOutcome<TaskEnd>> = async () => ({
     ok: true,
     value: { upid: 'UPID', exitStatus: 'OK', ok: true },
@@ -69,7 +69,7 @@ export class ScriptedWatch implements ClusterWatch {
     return REFUSED
   }
 
-  /** As the views have it. */
+  /** Returns the guest as the current views describe it. */
   async lookAtGuest(guest: string, node: string): Promise<ApiOutcome<GuestLook>> {
     const view = this.#views.views[node]
     const config = view?.guests?.value[guest]

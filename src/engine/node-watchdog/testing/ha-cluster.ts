@@ -7,19 +7,19 @@ import type { WritableCluster } from '../../../ports/write-access.ts'
 
 const NO = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
 
-/** A cluster of three whose HA can be disarmed, each LRM letting go a look later than the one before. */
+/** A fake three-node cluster whose HA can be disarmed. One LRM releases its watchdog on each refresh. */
 export class HaCluster implements WritableCluster {
   readonly cluster = 'home'
   armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown' = 'armed'
   services: readonly string[] = ['vm:100']
   moving: string | undefined
   holding: string[] = ['pve1', 'pve2']
-  /** An LRM waits for a worker that never ends. */
+  /** Simulates an LRM that waits for a worker that never ends. */
   stuck = false
   specs: NonNullable<LabSpec['specs']> = {}
   lines: readonly string[] = []
   readonly asked: string[] = []
-  /** In place of taking the next request; `lost`: taken, but no answer came. */
+  /** The failures to return for the next requests, instead of applying them. */
   fails: ApiOutcome<undefined>[] = []
   onAsk: (what: string) => void = () => {}
   readonly #clock: Clock
@@ -68,7 +68,7 @@ export class HaCluster implements WritableCluster {
     })
   }
 
-  /** The same for a process that may be dead: then nothing that it asks for arrives. */
+  /** Returns a view of this cluster for a process that may be killed. The actions of a dead process never arrive. */
   through(alive: () => boolean): WritableCluster {
     const never = new Promise<never>(() => {})
     return {

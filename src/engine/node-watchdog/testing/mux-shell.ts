@@ -2,7 +2,7 @@ import type { InsideFacts } from '../../../core/node-watchdog/inside.ts'
 import { inside } from '../../../core/node-watchdog/testing/sights.ts'
 import type { NodeAct, NodeShell } from '../../../ports/node-shell.ts'
 
-/** One node from inside, whose watchdog-mux does what it is asked; and what it was asked. */
+/** A fake shell on one node, which applies commands to its watchdog-mux and records them. */
 export class MuxShell implements NodeShell {
   readonly cluster = 'home'
   running = true

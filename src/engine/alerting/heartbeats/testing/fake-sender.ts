@@ -8,7 +8,7 @@ export type Said = {
   readonly atMs: number
 }
 
-/** Somebody outside who hears everything and answers as a test says. */
+/** A fake heartbeat service that records every call and responds as the test specifies. */
 export class FakeSender implements HeartbeatSender {
   readonly name: string
   readonly type = 'fake'

@@ -1,6 +1,6 @@
 import type { AlertRows, Transacted } from '../../../../ports/alert-store.ts'
 
-/** The small durable records of an alert store, as JSON, in memory; and nothing else of it. */
+/** An in-memory alert store that only implements the key-value records, stored as JSON. */
 export class KeptStore {
   #rows = new Map<string, string>()
   writable = true
@@ -30,7 +30,7 @@ export class KeptStore {
     return { ok: true, value }
   }
 
-  /** As if another version had written it. */
+  /** Writes a raw record, as another version of the program might have. */
   put(key: string, value: unknown): void {
     this.#rows.set(`heartbeat/${key}`, JSON.stringify(value))
   }

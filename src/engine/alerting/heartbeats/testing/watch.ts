@@ -9,7 +9,7 @@ import { KeptStore } from './kept-store.ts'
 
 const HEALTHY = { well: true, reasons: [] }
 
-/** A clock whose wall clock can be set, and whose machine can boot again. */
+/** A manual clock that can simulate wall clock jumps and reboots. */
 export class SettableClock extends ManualClock {
   aheadMs = 0
   boot = 'boot'
@@ -20,7 +20,7 @@ export class SettableClock extends ManualClock {
   }
 }
 
-/** A dead man's switch in virtual time, with what it wrote and what it reported. */
+/** Runs a dead man's switch in virtual time and records what it stores and reports. */
 export class Watch {
   readonly clock = new SettableClock()
   readonly disk = new KeptStore()
@@ -37,7 +37,7 @@ export class Watch {
     this.switch.start()
   }
 
-  /** Another process takes up what the last one left. */
+  /** Simulates a new process that restores the state of the previous one. */
   restart(expectations = this.#expectations): void {
     this.switch = this.#make(expectations)
     this.switch.start()
@@ -58,7 +58,7 @@ export class Watch {
     return this.emitted.map(({ status, labels }) => `${status} ${labels.alertname} ${labels.heartbeat}`)
   }
 
-  /** A process that was not closed is dead as soon as the next one runs: it writes and says nothing more. */
+  /** Creates a new instance. The previous instance counts as crashed, so its writes and alerts are discarded. */
   #make(expectations = this.#expectations): HeartbeatsIn {
     this.#life += 1
     const life = this.#life
