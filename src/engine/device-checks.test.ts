@@ -8,7 +8,7 @@ import { ManualClock } from './testing/manual-clock.ts'
 
 const DEVICES = 300
 
-/** As many devices, answering a millisecond after each other, and an engine that decides for so long. */
+/** Checks many devices that respond one millisecond apart, with an engine whose decisions take `decisionMs`. */
 async function lookedAt(decisionMs: number) {
   const clock = new ManualClock()
   let decidedMs = 0
@@ -39,12 +39,12 @@ async function lookedAt(decisionMs: number) {
 
 const later = (at: ReturnType<ManualClock['now']>, ms: number) => ({ ...at, monoMs: at.monoMs + ms })
 
-test('what a look finds is decided on at once where decisions are quick', async () => {
+test('each device check is fed to the engine at once if decisions are fast', async () => {
   const found = await lookedAt(0)
   expect(found).toHaveLength(DEVICES)
 })
 
-test('where decisions take long, what many devices answer is decided on together, and nothing is lost', async () => {
+test('device checks are batched without loss if decisions are slow', async () => {
   const found = await lookedAt(10)
   expect(found.length).toBeLessThan(5)
   expect(new Set(found.flat()).size).toBe(DEVICES)

@@ -29,7 +29,7 @@ function setUp() {
 const held = () => Promise.withResolvers<undefined>()
 
 describe('commands', () => {
-  test('go to the device and bring back what was read', async () => {
+  test('a command is sent to the device and returns its reading', async () => {
     const { run, diary } = setUp()
     expect(await run('identify')).toMatchObject({
       outcome: 'ok',
@@ -44,7 +44,7 @@ describe('commands', () => {
     expect(diary).toEqual(['identify', 'arm', 'off', 'read', 'on', 'disarm'])
   })
 
-  test('go one at a time, in their order', async () => {
+  test('commands for a device are sent one at a time, in order', async () => {
     const { run, diary, device, clock } = setUp()
     const hold = held()
     device.before = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
@@ -56,7 +56,7 @@ describe('commands', () => {
     expect(diary).toEqual(['read', 'off', 'on'])
   })
 
-  test('are done when none is under way, nor one that followed at once; nobody waits for longer than he wants', async () => {
+  test('waiting for commands ends when all have finished, including follow-ups, or when the caller aborts', async () => {
     const { run, queues, diary, device } = setUp()
     await queues.commandsDone(new AbortController().signal)
     void run('identify').then(() => run('on'))
@@ -73,7 +73,7 @@ describe('commands', () => {
     expect(await read).toMatchObject({ outcome: 'ok' })
   })
 
-  test('end a look that is under way, and leave at once', async () => {
+  test('a command aborts a running device check and is sent at once', async () => {
     const { run, queues, diary, device, clock } = setUp()
     device.before = (call, signal) => (call === 'readAll' ? untilAborted(signal) : Promise.resolve(undefined))
     const look = queues.look('strip')
@@ -83,7 +83,7 @@ describe('commands', () => {
     expect(diary).toEqual(['identify', 'readAll', 'off'])
   })
 
-  test('towards OFF are not sent once they are stale or no longer wanted; ON always is', async () => {
+  test('a stale or unwanted OFF is not sent, but an ON always is', async () => {
     const { run, diary, device, clock } = setUp()
     const hold = held()
     device.before = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
@@ -100,7 +100,7 @@ describe('commands', () => {
     expect(diary).toEqual(['read', 'on', 'on'])
   })
 
-  test('an OFF that had to wait has only the rest of its time to leave', async () => {
+  test('a queued OFF only gets the remainder of its send deadline', async () => {
     const { run, device, clock } = setUp()
     const hold = held()
     device.before = (call) => (call === 'read' ? hold.promise : Promise.resolve(undefined))
@@ -113,7 +113,7 @@ describe('commands', () => {
     expect(device.offWithinMs).toBe(2_000)
   })
 
-  test('an OFF under way is ended once nobody wants it, an ON never is', async () => {
+  test('an OFF in flight is aborted once it is unwanted, but an ON never is', async () => {
     const { run, command, queues, device, diary, clock } = setUp()
     device.before = (call, signal) => (call === 'off' ? untilAborted(signal) : Promise.resolve(undefined))
     let wanted = true
@@ -128,7 +128,7 @@ describe('commands', () => {
     expect(await run('on', false)).toMatchObject({ outcome: 'ok' })
   })
 
-  test('are ambiguous where they may have landed, and failed where not', async () => {
+  test('a failed command is ambiguous only if it may have reached the device', async () => {
     const { run, device } = setUp()
     const fail = (mayHaveLanded: boolean) => async () => ({
       ok: false as const,
@@ -140,7 +140,7 @@ describe('commands', () => {
     expect(await run('off')).toEqual({ outcome: 'failed', code: 'timeout', sentence: 'no answer' })
   })
 
-  test('are ambiguous where the driver throws, and the next one goes out all the same', async () => {
+  test('a command is ambiguous if the driver throws, and the next one is still sent', async () => {
     const { run, queues, device } = setUp()
     device.before = async () => {
       throw new TypeError('an internal error')
@@ -159,7 +159,7 @@ describe('commands', () => {
     expect(await run('on')).toMatchObject({ outcome: 'ok' })
   })
 
-  test('to a device that is not there, or has no timer, say so', async () => {
+  test('a command reports a missing device or a missing timer', async () => {
     const { run, queues, diary } = setUp()
     expect(await run('off', true, 'gone')).toMatchObject({ outcome: 'not-sent', code: 'unmapped' })
     expect(await queues.look('gone')).toMatchObject({ ok: false, code: 'unmapped' })
@@ -170,7 +170,7 @@ describe('commands', () => {
 })
 
 describe('the queues', () => {
-  test('a device that is replaced takes the next command; the old one is handed back', async () => {
+  test('a replacement device gets the next command, and the old device is returned', async () => {
     const { run, queues, diary, device } = setUp()
     const other: Diary = []
     expect(queues.replace([new FakeDevice(other)])).toEqual([device])
@@ -179,7 +179,7 @@ describe('the queues', () => {
     expect(diary).toEqual([])
   })
 
-  test('closing ends what is under way, and then the devices', async () => {
+  test('closing the queues aborts running calls and then closes the devices', async () => {
     const { run, queues, diary, device, clock } = setUp()
     device.before = (_call, signal) => untilAborted(signal)
     const read = run('read')
@@ -198,7 +198,7 @@ function withHungDriver() {
   return bench
 }
 
-test('a call that never ends is ambiguous at last, and keeps no ON waiting for ever', async () => {
+test('a call that never ends times out as ambiguous and does not block an ON forever', async () => {
   const { clock, device, run } = withHungDriver()
   const off = run('off')
   await clock.settle()
@@ -209,7 +209,7 @@ test('a call that never ends is ambiguous at last, and keeps no ON waiting for e
   expect(await on).toMatchObject({ outcome: 'ok', reading: { state: 'on' } })
 })
 
-test('a look that never ends is a failed one', async () => {
+test('a device check that never ends times out as failed', async () => {
   const { clock, queues } = withHungDriver()
   const look = queues.look('strip')
   await clock.pass(CALL_LIMIT_MS)

@@ -51,7 +51,7 @@ const wordOf = ({ labels, status }: AlertUpdate) => `${labels.alertname} ${statu
 
 type Bench = ReturnType<typeof setUp>
 
-/** The device is known and the host was seen alive. */
+/** Starts the engine with a known device and a host that was seen alive. */
 async function watching(bench = setUp(), breadcrumbs: FoundBreadcrumb[] = []): Promise<Bench> {
   const { engine, queues } = bench
   engine.start(breadcrumbs)
@@ -69,7 +69,7 @@ async function round({ engine, probing, clock }: Bench): Promise<void> {
   await clock.settle()
 }
 
-/** The host stops responding, and so many rounds say so. */
+/** Makes the host stop responding for the given number of rounds. */
 async function dies(bench: Bench, rounds = 3): Promise<void> {
   bench.probing.alive = false
   for (let count = 0; count < rounds; count += 1) {
@@ -78,7 +78,7 @@ async function dies(bench: Bench, rounds = 3): Promise<void> {
   }
 }
 
-/** Rounds go on while time passes, so that the core sees no standstill. */
+/** Advances time while rounds continue, so that the core does not detect a stall. */
 async function pass(bench: Bench, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= POLICY.intervalMs) {
     await bench.clock.pass(Math.min(left, POLICY.intervalMs))
@@ -86,7 +86,7 @@ async function pass(bench: Bench, ms: number): Promise<void> {
   }
 }
 
-/** The disk is full from the moment in which such a command is to be written down. */
+/** Makes the disk full from the first commit that contains such a command. */
 function fullAt(op: string): (changes: readonly Change[]) => boolean {
   let full = false
   return (changes) => {
@@ -95,8 +95,8 @@ function fullAt(op: string): (changes: readonly Change[]) => boolean {
   }
 }
 
-describe('towards OFF', () => {
-  test('first the operation is on disk, then the breadcrumb, and only then OFF leaves', async () => {
+describe('switching off', () => {
+  test('an OFF is only sent after the operation and then the breadcrumb are on disk', async () => {
     const bench = await watching()
     await dies(bench)
     const { diary, breadcrumbs, device } = bench
@@ -108,7 +108,7 @@ describe('towards OFF', () => {
     ])
   })
 
-  test('the host is asked once more first; alive, it is left alone', async () => {
+  test('the host is probed once more before an OFF, and left alone if it replies', async () => {
     const bench = await watching()
     bench.probing.alive = false
     const asked = bench.probing.ask.bind(bench.probing)
@@ -121,24 +121,27 @@ describe('towards OFF', () => {
     expect(bench.diary).not.toContain('off')
   })
 
-  test.each(['off', 'arm'])('nothing leaves when the commit of %s failed; with room again it goes on', async (op) => {
-    const bench = await watching()
-    bench.journal.refuses = fullAt(op)
-    await dies(bench)
-    expect(bench.diary).toContain('commit failed')
-    expect(bench.diary).not.toContain('off')
-    if (op === 'arm') expect(bench.diary).not.toContain('arm')
-    expect(bench.breadcrumbs.files.size).toBe(0)
-    expect(bench.device.state).toBe('on')
-    expect(bench.codes()).toContain('store-unavailable')
-    expect(bench.engine.storeOk).toBe(false)
-    bench.journal.refuses = () => false
-    await pass(bench, 120_000)
-    expect(bench.engine.storeOk).toBe(true)
-    expect(bench.codes()).toContain('store-recovered')
-  })
+  test.each(['off', 'arm'])(
+    'nothing is sent if the commit of %s fails, and the operation continues once the disk recovers',
+    async (op) => {
+      const bench = await watching()
+      bench.journal.refuses = fullAt(op)
+      await dies(bench)
+      expect(bench.diary).toContain('commit failed')
+      expect(bench.diary).not.toContain('off')
+      if (op === 'arm') expect(bench.diary).not.toContain('arm')
+      expect(bench.breadcrumbs.files.size).toBe(0)
+      expect(bench.device.state).toBe('on')
+      expect(bench.codes()).toContain('store-unavailable')
+      expect(bench.engine.storeOk).toBe(false)
+      bench.journal.refuses = () => false
+      await pass(bench, 120_000)
+      expect(bench.engine.storeOk).toBe(true)
+      expect(bench.codes()).toContain('store-recovered')
+    },
+  )
 
-  test('nothing leaves when the breadcrumb cannot be written', async () => {
+  test('no OFF is sent if the breadcrumb cannot be written', async () => {
     const bench = await watching()
     bench.breadcrumbs.puts = () => FULL
     await dies(bench)
@@ -148,7 +151,7 @@ describe('towards OFF', () => {
     expect(bench.device.state).toBe('on')
   })
 
-  test('a driver that throws at OFF leaves a doubt: the outlet is looked at', async () => {
+  test('the outlet is read back if the driver throws during an OFF', async () => {
     const bench = await watching()
     bench.device.before = async (call) => {
       if (call === 'off') throw new TypeError('an internal error')
@@ -163,8 +166,8 @@ describe('towards OFF', () => {
   })
 })
 
-describe('towards ON', () => {
-  test('ON leaves although the disk takes nothing; the breadcrumb goes once it does', async () => {
+describe('switching on', () => {
+  test('an ON is sent even if the disk is full, and the breadcrumb is removed once it recovers', async () => {
     const bench = await watching()
     await dies(bench)
     expect(bench.device.state).toBe('off')
@@ -181,7 +184,7 @@ describe('towards ON', () => {
     expect(written).toContain('cycle-done')
   })
 
-  test('a breadcrumb that cannot be removed is tried again', async () => {
+  test('removing a breadcrumb is retried if it fails', async () => {
     const bench = await watching()
     await dies(bench)
     bench.breadcrumbs.removes = () => FULL
@@ -193,7 +196,7 @@ describe('towards ON', () => {
     expect(bench.breadcrumbs.files.size).toBe(0)
   })
 
-  test('a breadcrumb without its operation is paid at once, disk or no disk', async () => {
+  test('an outlet with an orphaned breadcrumb is switched on at once, even if the disk is full', async () => {
     const bench = setUp()
     bench.journal.refuses = () => true
     bench.device.state = 'off'
@@ -217,7 +220,7 @@ describe('towards ON', () => {
 describe('alerts', () => {
   const isAlert = (each: Incoming): each is AlertUpdate => each.kind === 'alert'
 
-  test('are in the commit of the decision, and handed out after it', async () => {
+  test('alerts are committed with their decision and published afterwards', async () => {
     const bench = await watching()
     await dies(bench)
     expect(bench.handed).toEqual([
@@ -231,7 +234,7 @@ describe('alerts', () => {
     expect(bench.journal.announced[off]?.filter(isAlert).map(wordOf)).toEqual(['ProxmoxPowerCycle firing'])
   })
 
-  test('that the disk does not take are handed out all the same, and once more when it has', async () => {
+  test('alerts that cannot be committed are published anyway, and again once they are stored', async () => {
     const bench = await watching()
     bench.journal.refuses = () => true
     await dies(bench)
@@ -254,13 +257,13 @@ describe('alerts', () => {
     expect(words).toContain('WatchdogStateStore resolved')
   })
 
-  test('may raise others while they are handed out', async () => {
+  test('publishing an alert may raise further alerts', async () => {
     const bench = await watching()
     bench.engine.feed({ kind: 'observed', name: 'WatchdogDeadLetters', subject: 'ntfy', holds: true, sentence: 'x' })
     expect(bench.handed).toEqual([[true, 'WatchdogDeadLetters firing']])
   })
 
-  test('without anybody to hand them to are written down', async () => {
+  test('alerts are stored even if there is no listener', async () => {
     const { engine, journal } = setUpWithoutAlertPath()
     engine.feed({ kind: 'observed', name: 'WatchdogDeadLetters', subject: 'ntfy', holds: true, sentence: 'x' })
     expect(journal.inbox).toHaveLength(1)
@@ -297,7 +300,7 @@ describe('orders', () => {
   ]
 
   test.each(orders.map((order) => [JSON.stringify(order), order] as const))(
-    '%s is answered once',
+    'the order %s is answered exactly once',
     async (_name, order) => {
       const { engine, clock } = await watching()
       const answers: [string, unknown][] = []
@@ -312,7 +315,7 @@ describe('orders', () => {
     },
   )
 
-  test('is answered while the disk takes nothing, and when it is too late', async () => {
+  test('an order is answered even if the disk is full or the engine has stopped', async () => {
     const bench = await watching()
     bench.journal.refuses = () => true
     expect(await bench.engine.order({ by, order: 'pause', target: 'pve1', reason })).toMatchObject({
@@ -327,7 +330,7 @@ describe('orders', () => {
 })
 
 describe('the loop', () => {
-  test('what is fed while a decision is made is taken right after it, in order', async () => {
+  test('inputs that arrive during a decision are processed right after it, in order', async () => {
     const bench = setUp()
     const seen: string[] = []
     const { engine } = bench
@@ -343,7 +346,7 @@ describe('the loop', () => {
     expect(seen).toEqual(['one', 'two'])
   })
 
-  test('stopping waits until what was cut is on, or until nobody wants to wait any longer', async () => {
+  test('stopping waits until all cut outlets are on again or the caller aborts', async () => {
     const without = setUp()
     without.device.before = async (call) =>
       call === 'arm'
@@ -374,10 +377,10 @@ describe('the loop', () => {
   })
 })
 
-test('an OFF that still waits for its turn when the operation turns back is not sent', async () => {
+test('a queued OFF is not sent if its operation is aborted', async () => {
   const bench = await watching()
   const { diary, clock, device, queues, engine } = bench
-  // Right behind the arming, and so before the OFF, another call takes its time.
+  // A slow call is queued after the arm command and before the OFF.
   const slow = Promise.withResolvers<undefined>()
   const read: Command = {
     id: 'other',
@@ -404,7 +407,7 @@ test('an OFF that still waits for its turn when the operation turns back is not 
   expect(diary).not.toContain('off')
 })
 
-test('an OFF that takes its time is ended when the host comes back to life, and the outlet turned on', async () => {
+test('a slow OFF is aborted and the outlet switched on if the host recovers', async () => {
   const bench = await watching()
   const { diary, clock, probing, device } = bench
   device.before = async (call, signal) => {

@@ -12,7 +12,7 @@ function after(...states: State[]): HostHistories {
 }
 const withHosts = (hosts: readonly HostPolicy[]) => calm({ policy: { ...POLICY, hosts } })
 
-test('a round without a reply has no answer time, and a device that is away has no watts', () => {
+test('a round without a reply has no response time, and an unreachable device has no watts', () => {
   const histories = after(
     calm(),
     cycling(),
@@ -27,7 +27,7 @@ test('a round without a reply has no answer time, and a device that is away has 
   ])
 })
 
-test('a reload that adds, removes and reorders hosts gives none the history of another', () => {
+test('a reload that adds, removes and reorders hosts does not mix up their histories', () => {
   const histories = after(withHosts(POLICY.hosts.slice(0, 2)), withHosts(POLICY.hosts.slice(1, 3)))
   const watts = (host: string) => histories.samples(host).map((sample) => sample.watts)
   expect(['pve1', 'pve2', 'pve3'].map(watts)).toEqual([[], [61, 61], [70.5]])

@@ -47,7 +47,7 @@ function setUp() {
 }
 
 describe('memory', () => {
-  test('what is only seen is kept in memory alone, and nothing to say is no commit', () => {
+  test('volatile changes stay in memory, and an empty decision is not committed', () => {
     const { journal, memory } = setUp()
     expect(memory.take(decision([seen])).outcome).toEqual({ ok: true })
     expect(memory.state.devicesNow.strip?.reachable).toBe(true)
@@ -56,7 +56,7 @@ describe('memory', () => {
     expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], events: [events('a')] }])
   })
 
-  test('with the disk full it goes on, and owes the disk each row once, as it is now, and every word', () => {
+  test('on a full disk, the latest value of each row and every event are buffered', () => {
     const { journal, memory, full } = setUp()
     full(true)
     expect(memory.take(decision([record('pve1', 1)], [events('a')])).outcome).toMatchObject({ ok: false, code: 'full' })
@@ -78,7 +78,7 @@ describe('memory', () => {
     expect(journal.commits).toHaveLength(1)
   })
 
-  test('the next decision pays the debt in its own commit', () => {
+  test('buffered writes are included in the commit of the next decision', () => {
     const { journal, memory, full } = setUp()
     full(true)
     memory.take(decision([record('pve1', 1)], [events('a')]))
@@ -87,14 +87,14 @@ describe('memory', () => {
     expect(journal.commits).toEqual([{ changes: [record('pve1', 1)], events: [events('a'), events('b')] }])
   })
 
-  test('even a decision without changes fails while something is owed: the caller must not begin anything', () => {
+  test('even an empty decision fails while buffered writes cannot be committed', () => {
     const { memory, full } = setUp()
     full(true)
     memory.take(decision([record('pve1', 1)]))
     expect(memory.take(decision([seen])).outcome).toMatchObject({ ok: false })
   })
 
-  test('words are bounded, the newest stay', () => {
+  test('the event buffer is bounded and keeps the newest events', () => {
     const { journal, memory, full } = setUp()
     full(true)
     for (let count = 0; count < 1_500; count += 1) memory.take(decision([], [events(`word ${count}`)]))
@@ -105,7 +105,7 @@ describe('memory', () => {
     expect(kept.at(-1)).toEqual(events('word 1499'))
   })
 
-  test('what goes to the alerts’ inbox is in the commit of its decision, and in that of no other', () => {
+  test('inbox alerts are committed only with their own decision', () => {
     const { journal, memory } = setUp()
     const taken = memory.take({ ...decision([record('pve1', 1)], [events('a')]), incoming: [alert(1)] })
     expect(taken).toEqual({ outcome: { ok: true }, incoming: [alert(1)] })
@@ -115,7 +115,7 @@ describe('memory', () => {
     expect(journal.inbox).toEqual([alert(1), alert(2)])
   })
 
-  test('an alert that the disk did not take is owed, and goes to it once', () => {
+  test('an alert that could not be committed is buffered and written once', () => {
     const { journal, memory, full } = setUp()
     full(true)
     expect(memory.take({ ...decision([]), incoming: [alert(1)] })).toMatchObject({
@@ -123,7 +123,7 @@ describe('memory', () => {
       incoming: [alert(1)],
     })
     expect(memory.settled).toBe(false)
-    // Only what is new is handed out again: the first was reported directly already.
+    // Only the new alert is returned, because the first was already sent directly.
     expect(memory.take({ ...decision([]), incoming: [alert(2)] }).incoming).toEqual([alert(2)])
     expect(memory.retry()).toMatchObject({ outcome: { ok: false }, incoming: [] })
     full(false)
@@ -133,7 +133,7 @@ describe('memory', () => {
     expect(journal.inbox).toEqual([alert(1), alert(2)])
   })
 
-  test('alerts are bounded: notes go first, then the oldest', () => {
+  test('the alert buffer is bounded and drops notes first, then the oldest alerts', () => {
     const { journal, memory, full } = setUp()
     full(true)
     for (let count = 0; count < 900; count += 1) memory.take({ ...decision([]), incoming: [alert(count), NOTE] })
@@ -144,7 +144,7 @@ describe('memory', () => {
     expect(journal.inbox.at(-1)).toEqual(alert(1_099))
   })
 
-  test('a disk that works gets every event and alert of a decision, however many hosts die in it', () => {
+  test('a working disk receives every event and alert of a decision, however many hosts fail in it', () => {
     const { journal, memory } = setUp()
     const alerts = Array.from({ length: 1_500 }, (_, index) => alert(index))
     const all = alerts.map(({ startsMs }) => events(`${startsMs}`))
@@ -153,7 +153,7 @@ describe('memory', () => {
     expect(journal.commits[0]?.events).toEqual(all)
   })
 
-  test('a policy is configuration: it takes effect and is never written', () => {
+  test('a new policy takes effect but is never written to disk', () => {
     const { journal, memory } = setUp()
     memory.setPolicy({ ...POLICY, mode: 'dry-run' })
     expect(memory.state.policy.mode).toBe('dry-run')

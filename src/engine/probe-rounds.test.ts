@@ -45,7 +45,7 @@ const hosts = ['pve1', 'pve2', 'reference:gateway']
 const broken = (detail: unknown) => hosts.map((host) => ({ host, says: 'probe-broken', detail }))
 
 describe('probing', () => {
-  test('asks every channel, one call a kind, and names who answered', async () => {
+  test('a round runs every probe with one call per kind and attributes each result', async () => {
     const calls: number[] = []
     const { rounds, closed } = setUp(async (targets) => {
       calls.push(targets.length)
@@ -61,12 +61,12 @@ describe('probing', () => {
     expect(closed.sort()).toEqual(['bad', 'good'])
   })
 
-  test('answers in another order count for their own hosts', async () => {
+  test('results in a different order are matched to the right hosts', async () => {
     const { rounds } = setUp(async (targets) => targets.map((each) => ({ ...life(each), detail: each.id })).reverse())
     expect(await saysOf(rounds, 'bad')).toEqual(hosts.map((host) => ({ host, says: 'life', detail: `${host}/bad` })))
   })
 
-  test('asks only the hosts that it is given', async () => {
+  test('a round can be limited to the given hosts', async () => {
     const { rounds } = setUp(alive)
     expect(await saysOf(rounds, 'good', ['pve2'])).toEqual([{ host: 'pve2', says: 'life', detail: '1 ms' }])
   })
@@ -86,7 +86,7 @@ describe('probing', () => {
       async () => [{ ...life({ id: 'x/bad', address: '', settings: {} }) }],
       expect.stringMatching(/no answer/),
     ],
-  ])('a kind that %s is broken for all its hosts, and only for those', async (_name, round, detail) => {
+  ])('a probe kind that %s is reported as broken only for its own hosts', async (_name, round, detail) => {
     const { rounds } = setUp(round)
     expect(await saysOf(rounds, 'bad')).toEqual(broken(detail))
     expect((await saysOf(rounds, 'good')).every(({ says }) => says === 'life')).toBe(true)
@@ -98,7 +98,7 @@ describe('probing', () => {
     ).toBe(true)
   })
 
-  test('a kind that never answers is asked to give up, and then left behind', async () => {
+  test('a probe kind that never returns is aborted and then abandoned', async () => {
     let gaveUp = false
     const { rounds } = setUp((targets, deadlineMs, giveUp) => {
       giveUp.addEventListener('abort', () => {
@@ -110,7 +110,7 @@ describe('probing', () => {
     expect(gaveUp).toBe(true)
   })
 
-  test('answers that come when asked to give up still count', async () => {
+  test('results that arrive in response to the abort still count', async () => {
     const { rounds } = setUp(
       (targets, _deadlineMs, giveUp) =>
         new Promise((resolve) => giveUp.addEventListener('abort', () => resolve(targets.map(life)))),
@@ -118,7 +118,7 @@ describe('probing', () => {
     expect((await saysOf(rounds, 'bad')).every(({ says }) => says === 'life')).toBe(true)
   })
 
-  test('closing gives up at once, also one that begins after it', async () => {
+  test('closing aborts a round at once, including one that starts afterwards', async () => {
     const { rounds } = setUp(never)
     const closing = new AbortController()
     const asked = rounds.ask(1, 3_600_000, closing.signal)
@@ -127,7 +127,7 @@ describe('probing', () => {
     expect((await rounds.ask(2, 3_600_000, closing.signal)).filter(({ says }) => says === 'life')).toHaveLength(3)
   })
 
-  test('probes wait in real time: on a paced clock the deadline is shorter', async () => {
+  test('the probe deadline is in real time, so it is shorter with a scaled clock', async () => {
     const deadlines: number[] = []
     const { rounds } = setUp(async (targets, deadlineMs) => {
       deadlines.push(deadlineMs)
@@ -137,7 +137,7 @@ describe('probing', () => {
     expect(deadlines).toEqual([450])
   })
 
-  test('leaves no listener behind on the signal of the process', async () => {
+  test('a round leaves no listener on the signal of the process', async () => {
     const { rounds } = setUp(alive)
     const { signal: long } = new AbortController()
     for (let round = 1; round <= 20; round += 1) await rounds.ask(round, 20, long)

@@ -9,7 +9,7 @@ import { ManualClock } from './testing/manual-clock.ts'
 
 const INTERVAL = POLICY.intervalMs
 
-/** Probes that take `tookMs` of virtual time, or for ever. */
+/** A prober whose rounds take `tookMs` of virtual time, or never finish. */
 class SlowProbing implements Probing {
   tookMs = 100
   readonly asked: { readonly round: number; readonly atMs: number; readonly deadlineMs: number }[] = []
@@ -48,7 +48,7 @@ function setUp(tookMs = 100) {
 }
 
 describe('rounds', () => {
-  test('begin at once and then at fixed points, however long each takes', async () => {
+  test('rounds start immediately and then at fixed times, however long each takes', async () => {
     const { clock, probing, fed, late, rounds, end } = setUp()
     const startMs = clock.now().monoMs
     for (const tookMs of [100, 20_000, 1]) {
@@ -68,7 +68,7 @@ describe('rounds', () => {
     await end()
   })
 
-  test('never overlap: one that is not done costs the next, and the third in a row is fatal', async () => {
+  test('an unfinished round causes the next to be skipped, and the third skip in a row is fatal', async () => {
     const { clock, probing, late, rounds, end } = setUp(3.5 * INTERVAL)
     await clock.pass(2 * INTERVAL)
     expect(late.map(({ fatal }) => fatal)).toEqual([false, false])
@@ -79,7 +79,7 @@ describe('rounds', () => {
     await end()
   })
 
-  test('two that were lost are forgotten once one begins', async () => {
+  test('the count of skipped rounds is reset when a round starts', async () => {
     const { clock, probing, late, rounds, end } = setUp(2.5 * INTERVAL)
     await clock.pass(2 * INTERVAL)
     probing.tookMs = 1
@@ -91,7 +91,7 @@ describe('rounds', () => {
     await end()
   })
 
-  test('a process that stood still is late once, not fatal, and begins again from there', async () => {
+  test('a stall of the process counts as one late round and restarts the schedule', async () => {
     const { clock, probing, late, rounds, end } = setUp()
     await clock.pass(INTERVAL)
     await clock.standStill(20 * INTERVAL)
@@ -104,7 +104,7 @@ describe('rounds', () => {
     await end()
   })
 
-  test('other probes take over at the next round; closing ends what is under way and feeds nothing', async () => {
+  test('new probes apply from the next round, and closing aborts the running round without feeding it', async () => {
     const { clock, probing, fed, rounds, end } = setUp()
     const other = new SlowProbing(clock)
     other.tookMs = 10 * INTERVAL

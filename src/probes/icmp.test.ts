@@ -16,13 +16,13 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(dir, { recursive: true, force: true }))
 
-/** A script by this name, and nothing else of ours, in a PATH with the usual tools but no fping and no ping. */
+/** Installs a script with this name in a PATH that has the usual tools but no fping or ping. */
 function program(name: string, script: string): void {
   writeFileSync(join(dir, name), `#!/bin/sh\n${script}\n`)
   chmodSync(join(dir, name), 0o755)
 }
 
-/** An fping whose sweep finds nobody, by default, so that all comes to its closer look. */
+/** Installs a fake fping whose first run gets no replies by default, so that the second run decides. */
 function fping({ sweep = 'cat > /dev/null; exit 1', look = 'exit 1' }: { sweep?: string; look?: string }): void {
   program('fping', `case $1 in\n-q) ${sweep};;\n*) ${look};;\nesac`)
 }
@@ -55,7 +55,7 @@ type RoundOptions = {
   settings?: object
 }
 
-/** Why it cannot be tested against the real program, which has to be able to ping. */
+/** Returns the reason why the real program cannot be tested, such as a lack of permission to ping. */
 function missing(name: string): string | false {
   const found = peer(name)
   let reason = 'missing' in found ? found.missing : false
@@ -66,14 +66,14 @@ function missing(name: string): string | false {
   return reason
 }
 
-/** A PATH in which the real fping comes first. */
+/** Returns a PATH in which the real fping comes first. */
 function realPath(): Record<string, string> {
   const found = peer('fping')
   return { PATH: `${'path' in found ? dirname(found.path) : ''}:${process.env.PATH}` }
 }
 
 describe('settings', () => {
-  test('have defaults, and refuse what they do not know', () => {
+  test('the ICMP settings have defaults and reject unknown keys', () => {
     const settings = icmp.schema.parse({}) as IcmpSettings
     expect(settings).toEqual({ timeout: 3000, retries: 1 })
     expect(icmp.maxMs(settings)).toBe(3000)
@@ -82,29 +82,29 @@ describe('settings', () => {
 })
 
 describe.skipIf(missing('fping'))('with the real fping', () => {
-  test('loopback addresses answer, of both families', async () => {
+  test('the real fping gets replies from IPv4 and IPv6 loopback addresses', async () => {
     const answers = await round(['127.0.0.1', '127.0.0.2', '127.3.2.1', '::1'])
     for (const address of ['127.0.0.1', '127.0.0.2', '127.3.2.1']) {
       expect(answers.get(address)).toMatchObject({ says: 'life', proves: 'kernel' })
       expect(answers.get(address)?.detail).toMatch(/^[\d.]+ ms$/)
     }
-    // A machine without IPv6 cannot say anything about an IPv6 address.
+    // A machine without IPv6 cannot probe an IPv6 address.
     expect(['life', 'probe-broken']).toContain(answers.get('::1')?.says)
   })
 
-  test('two thousand in one go', async () => {
+  test('the real fping probes two thousand addresses in one round', async () => {
     const addresses = Array.from({ length: 2000 }, (_, i) => `127.9.${i >> 8}.${i & 255}`)
     const answers = await round(addresses, { deadlineMs: 30_000 })
     expect([...answers.values()].filter(({ says }) => says !== 'life')).toEqual([])
   })
 
-  test('an address that fping cannot take is broken, and the others do not suffer', async () => {
+  test('an address that fping rejects is reported as broken without affecting the others', async () => {
     const answers = await round(['fe80::1%nosuchlink', '127.0.0.1'])
     expect(answers.get('fe80::1%nosuchlink')?.says).toBe('probe-broken')
     expect(answers.get('127.0.0.1')?.says).toBe('life')
   })
 
-  test('names are looked up; one that has no address is broken with a sentence', async () => {
+  test('names are resolved, and an unresolvable one is reported as broken with a reason', async () => {
     const resolve: Resolve = async (name) =>
       name === 'pve1' ? { ok: true, address: '127.0.0.5' } : { ok: false, sentence: `no ${name}` }
     const answers = await round(['pve1', 'pve2', '127.0.0.5'], { resolve })
@@ -113,7 +113,7 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
     expect(answers.get('pve2')).toMatchObject({ says: 'probe-broken', detail: 'no pve2' })
   })
 
-  test('the same address twice has an answer twice', async () => {
+  test('two targets with the same address both get a result', async () => {
     const probe = await icmp.create({ env: realPath() })
     const settings = icmp.schema.parse({ timeout: '500ms' })
     const targets = ['a/icmp', 'b/icmp'].map((id) => ({ id, address: '127.0.0.1', settings }))
@@ -122,7 +122,7 @@ describe.skipIf(missing('fping'))('with the real fping', () => {
   })
 })
 
-test('an empty round asks nothing', async () => {
+test('an empty round runs no program', async () => {
   program('fping', `touch ${dir}/ran`)
   expect((await round([], { env: onlyTools() })).size).toBe(0)
 })
@@ -135,7 +135,7 @@ describe('an fping that fails', () => {
     }
   }
 
-  test('dying in mid-round: what answered lives, the rest is broken', async () => {
+  test('if fping dies during a round, replies count and the rest is broken', async () => {
     fping({
       sweep: "echo '127.0.0.4 : 0.05' >&2; exit 1",
       look: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; kill -9 $$",
@@ -147,18 +147,18 @@ describe('an fping that fails', () => {
     expect(answers.get('127.0.0.4')?.says).toBe('life')
   })
 
-  test('dying before its summary', async () => {
+  test('the probe is broken if fping dies before its summary', async () => {
     fping({ sweep: 'kill -TERM $$', look: `touch ${dir}/looked` })
     broken(await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() }), /SIGTERM/)
     expect(existsSync(join(dir, 'looked'))).toBe(false)
   })
 
-  test('hung in its closer look', async () => {
+  test('the probe is broken if the second fping run hangs', async () => {
     fping({ look: 'sleep 600' })
     broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was ended/)
   })
 
-  test('hung: ended before the deadline, and nothing of it is left', async () => {
+  test('a hanging fping is killed before the deadline and leaves no process behind', async () => {
     program('fping', `echo $$ > ${dir}/pid; sleep 600`)
     const started = performance.now()
     broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was ended/)
@@ -167,34 +167,34 @@ describe('an fping that fails', () => {
     expect(() => process.kill(pid, 0)).toThrow()
   })
 
-  test('without the permission for raw sockets', async () => {
+  test('the probe is broken if fping may not open raw sockets', async () => {
     program('fping', 'echo "fping: can\'t create socket (must run as root?)" >&2; exit 4')
     broken(await round(['127.0.0.2'], { env: onlyTools() }), /exit code 4: fping: can't create socket/)
   })
 
-  test('that may not be run', async () => {
+  test('the probe is broken if fping is not executable', async () => {
     program('fping', '')
     chmodSync(join(dir, 'fping'), 0o644)
     broken(await round(['127.0.0.2'], { env: onlyTools() }), /fping cannot be executed by this user/)
   })
 
-  test('printing garbage', async () => {
+  test('the probe is broken if fping prints garbage', async () => {
     program('fping', 'head -c 200000 /dev/urandom; exit 1')
     broken(await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() }), /nothing was reported/)
   })
 
-  test('saying nothing, and that all went well', async () => {
+  test('the probe is broken if fping succeeds without output', async () => {
     program('fping', 'cat > /dev/null; exit 0')
     broken(await round(['127.0.0.2'], { env: onlyTools() }), /nothing was reported/)
   })
 
-  test('that contradicts itself', async () => {
+  test('the probe is broken if the exit code of fping contradicts its output', async () => {
     fping({ look: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 0" })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     broken(answers, /contradicts itself/)
   })
 
-  test('no reply from the loopback canary: silence is broken, and an answer is still life', async () => {
+  test('if the loopback address does not reply, missing replies are broken but replies still count', async () => {
     const script = "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; echo '127.0.0.3 is alive (1 ms)'"
     fping({ look: `${script}; exit 1` })
     const answers = await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() })
@@ -202,7 +202,7 @@ describe('an fping that fails', () => {
     expect(answers.get('127.0.0.3')).toMatchObject({ says: 'life', durationMs: 1 })
   })
 
-  test('a canary that answered the sweep but not the look does not count', async () => {
+  test('a loopback reply in the first fping run does not validate the second', async () => {
     fping({
       sweep: "echo '127.0.0.1 : 0.05' >&2; exit 1",
       look: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1",
@@ -211,7 +211,7 @@ describe('an fping that fails', () => {
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
   })
 
-  test('only those that did not reply are looked at again', async () => {
+  test('only the addresses that did not reply are pinged again', async () => {
     fping({
       sweep: "printf '127.0.0.1 : 0.05\\n127.0.0.2 : 12.5\\n127.0.0.33 : -\\n' >&2; exit 1",
       look: `cat > ${dir}/looked; echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.33 is alive (2 ms)'`,
@@ -222,20 +222,20 @@ describe('an fping that fails', () => {
     expect(readFileSync(join(dir, 'looked'), 'utf8')).toBe('127.0.0.1\n127.0.0.33\n')
   })
 
-  test('silence with a living canary is silence', async () => {
+  test('a missing reply counts if the loopback address replied', async () => {
     fping({ look: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 1" })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'silence', proves: 'none', detail: 'no answer in 500ms' })
   })
 
-  test('IPv6 silence needs the IPv6 canary', async () => {
+  test('a missing IPv6 reply only counts if the IPv6 loopback address replied', async () => {
     const alive = "echo '127.0.0.1 is alive (0.05 ms)'"
     fping({ look: `${alive}; echo '::1 is unreachable'; echo 'fd00::2 is unreachable'; exit 1` })
     const answers = await round(['fd00::2'], { env: onlyTools() })
     expect(answers.get('fd00::2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/::1/) })
   })
 
-  test('unable to send: unreachable is silence, our own refusal is broken', async () => {
+  test('an unreachable host counts as not responding, but a local send error as broken', async () => {
     const lines = ['127.0.0.2', '127.0.0.3'].map((address) => `echo '${address} is unreachable'`).join(';')
     const refusals =
       "echo '127.0.0.2: error while sending ping: Network is unreachable' >&2;" +
@@ -249,7 +249,7 @@ describe('an fping that fails', () => {
     })
   })
 
-  test('more targets than the deadline has room for: those beyond are broken, with what to do', async () => {
+  test('targets that do not fit in the deadline are reported as broken, with advice', async () => {
     fping({ sweep: "sed 's/$/ : 1.5/' >&2" })
     const addresses = Array.from({ length: 9000 }, (_, i) => `127.9.${i >> 8}.${i & 255}`)
     const answers = await round(addresses, { env: onlyTools(), deadlineMs: 2000 })
@@ -258,12 +258,12 @@ describe('an fping that fails', () => {
     expect(answers.get(addresses.at(-1) as string)?.detail).toMatch(/raise the check interval/)
   })
 
-  test('a deadline too short for an honest wait', async () => {
+  test('the probe is broken if the deadline is too short for a meaningful wait', async () => {
     program('fping', `touch ${dir}/ran; exit 1`)
     broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 600 }), /no time/)
   })
 
-  test('an aborted round', async () => {
+  test('an aborted ICMP round is reported as broken', async () => {
     program('fping', 'sleep 600')
     const controller = new AbortController()
     const answers = round(['127.0.0.2'], { env: onlyTools(), signal: controller.signal, deadlineMs: 60_000 })
@@ -273,7 +273,7 @@ describe('an fping that fails', () => {
 })
 
 describe('without fping', () => {
-  test('and without ping: broken, and says so', async () => {
+  test('the probe is broken with a reason if both fping and ping are missing', async () => {
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({
       says: 'probe-broken',
@@ -281,7 +281,7 @@ describe('without fping', () => {
     })
   })
 
-  test('more than a few targets are not pinged one by one', async () => {
+  test('ping is not used as a fallback for many targets', async () => {
     program('ping', `touch ${dir}/ran; exit 0`)
     const addresses = Array.from({ length: 65 }, (_, i) => `127.9.0.${i}`)
     const answers = await round(addresses, { env: onlyTools() })
@@ -299,7 +299,7 @@ ${Object.entries(perAddress)
   .join('\n')}
 esac`
 
-  test('each answer of ping is understood', async () => {
+  test('each kind of ping output is parsed', async () => {
     const script = pingScript({
       '127.0.0.1': `echo '${ANSWERED}'; echo 'rtt min/avg/max/mdev = 0.01/0.01/0.01/0 ms'; exit 0`,
       '127.0.0.2': `echo '${ANSWERED}'; echo 'rtt min/avg/max/mdev = 12.5/12.5/12.5/0 ms'; exit 0`,
@@ -324,13 +324,13 @@ esac`
     expect(answers.get('127.0.0.5')?.detail).toMatch(/Operation not permitted/)
   })
 
-  test('the canary counts here too', async () => {
+  test('the loopback self-test also applies to ping', async () => {
     program('ping', `echo '${LOST}'; exit 1`)
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
     expect(answers.get('127.0.0.2')).toMatchObject({ says: 'probe-broken', detail: expect.stringMatching(/loopback/) })
   })
 
-  test('it stands in for an fping that hears nothing', async () => {
+  test('ping replaces an fping that receives no replies', async () => {
     fping({ look: "echo '127.0.0.1 is unreachable'; echo '127.0.0.2 is unreachable'; exit 1" })
     const probe = await icmp.create({ env: onlyTools() })
     const targets = [{ id: 'a', address: '127.0.0.2', settings: icmp.schema.parse({ timeout: '500ms' }) }]
@@ -343,7 +343,7 @@ esac`
     expect(existsSync(join(dir, 'asked'))).toBe(false)
   })
 
-  test('sixty-four that hang are still all answered within the deadline', async () => {
+  test('ping returns results for 64 hanging targets within the deadline', async () => {
     program('ping', 'sleep 600')
     const addresses = Array.from({ length: 64 }, (_, i) => `127.9.0.${i}`)
     const answers = await round(addresses, { env: onlyTools(), deadlineMs: 6000 })
@@ -352,7 +352,7 @@ esac`
 })
 
 describe.skipIf(missing('ping'))('with the real ping', () => {
-  test('loopback answers', async () => {
+  test('the real ping gets replies from loopback addresses', async () => {
     const env = onlyTools()
     const found = peer('ping')
     if ('path' in found) symlinkSync(found.path, join(dir, 'ping'))

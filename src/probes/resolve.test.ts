@@ -4,17 +4,17 @@ import { createResolver } from './resolve.ts'
 const failure = (code: string) => Object.assign(new Error(code), { code })
 
 describe('looking up names', () => {
-  test('an address is its own', async () => {
+  test('an IP address resolves to itself without a lookup', async () => {
     const resolve = createResolver(() => Promise.reject(failure('ASKED')))
     expect(await resolve('127.0.0.1', 1000)).toEqual({ ok: true, address: '127.0.0.1' })
     expect(await resolve('fe80::1%eth0', 1000)).toEqual({ ok: true, address: 'fe80::1%eth0' })
   })
 
-  test('as the system does it', async () => {
+  test('names are resolved by the system resolver', async () => {
     expect(await createResolver()('localhost', 20_000)).toMatchObject({ ok: true })
   })
 
-  test('a failure is a sentence', async () => {
+  test('a failed lookup returns a reason', async () => {
     const resolve = createResolver(() => Promise.reject(failure('ENOTFOUND')))
     expect(await resolve('pve1', 1000)).toEqual({
       ok: false,
@@ -28,7 +28,7 @@ describe('looking up names', () => {
     })
   })
 
-  test('two at a time, each name once, however long they take', async () => {
+  test('at most two lookups run at a time, and each name is looked up once', async () => {
     const asked: string[] = []
     const open: ((address: string) => void)[] = []
     const resolve = createResolver((name) => {
@@ -50,7 +50,7 @@ describe('looking up names', () => {
     ])
   })
 
-  test('a name server that says nothing', async () => {
+  test('a lookup times out if the name server does not respond', async () => {
     const resolve = createResolver(() => new Promise(() => {}))
     expect(await resolve('pve1', 20)).toEqual({ ok: false, sentence: 'the name pve1 was not looked up in time' })
   })

@@ -65,14 +65,14 @@ const broken = (detail: RegExp) => ({ says: 'probe-broken', proves: 'none', deta
 const silence = (detail: RegExp) => ({ says: 'silence', proves: 'none', detail: expect.stringMatching(detail) })
 
 describe('settings', () => {
-  test('have defaults', () => {
+  test('the socket probe settings have defaults', () => {
     expect(https.schema.parse({})).toEqual({ port: 8006, path: '/', timeout: 5000, tls: { verify: false } })
     expect(http.schema.parse({})).toEqual({ port: 80, path: '/', timeout: 5000 })
     expect(tcp.schema.parse({ port: 22 })).toEqual({ port: 22, timeout: 5000 })
     expect(https.maxMs(https.schema.parse({ timeout: '7s' }))).toBe(7000)
   })
 
-  test('that make no sense are refused', () => {
+  test('invalid socket probe settings are refused', () => {
     expect(tcp.schema.safeParse({}).success).toBe(false)
     expect(tcp.schema.safeParse({ port: 22, banner: 'a', bannerPattern: 'b' }).success).toBe(false)
     expect(tcp.schema.safeParse({ port: 22, bannerPattern: '(' }).success).toBe(false)
@@ -80,19 +80,19 @@ describe('settings', () => {
     expect(https.schema.safeParse({ prot: 8006 }).success).toBe(false)
   })
 
-  test('a TCP probe proves the userland only where it waits for a banner', () => {
+  test('a TCP probe only proves userland if it waits for a banner', () => {
     expect(tcp.provesWith(tcp.schema.parse({ port: 22 }))).toBe('kernel')
     expect(tcp.provesWith(tcp.schema.parse({ port: 22, banner: 'SSH-' }))).toBe('userland')
   })
 })
 
 describe('http', () => {
-  test.each([200, 301, 401, 404, 501, 595])('any status is life: %i', async (status) => {
+  test.each([200, 301, 401, 404, 501, 595])('HTTP status %i counts as alive', async (status) => {
     const port = await kept(listener(answering(`HTTP/1.1 ${status} Whatever\r\nContent-Length: 0\r\n\r\n`)))
     expect(await ask(http, { port })).toMatchObject(alive(new RegExp(`^HTTP ${status}$`)))
   })
 
-  test('a status line without a reason, of HTTP/1.0, in two pieces', async () => {
+  test('the HTTP probe accepts a fragmented HTTP/1.0 status line without a reason phrase', async () => {
     const act = (socket: Socket) => {
       socket.write('HTT')
       setTimeout(() => socket.write('P/1.0 401\r\n'), 50)
@@ -100,7 +100,7 @@ describe('http', () => {
     expect(await ask(http, { port: await kept(listener(act)) })).toMatchObject(alive(/401/))
   })
 
-  test('asks once, for the host and path that are configured, and closes', async () => {
+  test('the HTTP probe sends one request for the configured host and path, and closes the connection', async () => {
     let heard = ''
     let closed: () => void
     const closing = new Promise<void>((resolve) => {
@@ -121,37 +121,37 @@ describe('http', () => {
     )
   })
 
-  test('half a status line, then silence: the kernel only', async () => {
+  test('a partial status line followed by a timeout only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.write('HTTP/1.1 20')))
     expect(await ask(http, { port })).toMatchObject(kernel(/only 'HTTP\/1.1 20' in 400ms/))
   })
 
-  test('half a status line, then the end', async () => {
+  test('a partial status line followed by a close only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.end('HTTP/1.1 20')))
     expect(await ask(http, { port })).toMatchObject(kernel(/said only 'HTTP/))
   })
 
-  test('garbage is not HTTP, and is shown without its control characters', async () => {
+  test('a response that is not HTTP is quoted without its control characters', async () => {
     const port = await kept(listener((socket) => socket.write('SSH-2.0-x\u001b[2J\r\n')))
     expect(await ask(http, { port })).toMatchObject(kernel(/^not HTTP: 'SSH-2.0-x\.\[2J\.\.'$/))
   })
 
-  test('an endless first line is given up', async () => {
+  test('the HTTP probe stops reading an endless first line', async () => {
     const port = await kept(listener((socket) => socket.write(`HTTP/1.1 200 ${'x'.repeat(9000)}`)))
     expect(await ask(http, { port })).toMatchObject(kernel(/not HTTP/))
   })
 
-  test('accepted and never answered: the kernel only', async () => {
+  test('an accepted HTTP connection without a response only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
     expect(await ask(http, { port })).toMatchObject(kernel(/said nothing in 400ms/))
   })
 
-  test('accepted and closed', async () => {
+  test('an HTTP connection that is accepted and closed only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.end()))
     expect(await ask(http, { port })).toMatchObject(kernel(/closed it without an answer/))
   })
 
-  test('accepted and reset', async () => {
+  test('an HTTP connection that is accepted and reset only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.once('data', () => socket.resetAndDestroy())))
     expect(await ask(http, { port })).toMatchObject(kernel(/failed \(ECONNRESET\)/))
   })
@@ -161,19 +161,19 @@ describe('https', () => {
   const unauthorized = answering('HTTP/1.1 401 No ticket\r\n\r\n')
   const fingerprint = () => new X509Certificate(pair.cert).fingerprint256
 
-  test('any status is life', async () => {
+  test('any HTTPS status counts as alive', async () => {
     const port = await kept(tlsListener(unauthorized, pair))
     expect(await ask(https, { port })).toMatchObject(alive(/^HTTP 401$/))
   })
 
-  test('the pinned fingerprint', async () => {
+  test('the HTTPS probe accepts the pinned fingerprint', async () => {
     const port = await kept(tlsListener(unauthorized, pair))
     expect(await ask(https, { port, tls: { fingerprint: fingerprint() } })).toMatchObject(alive(/401/))
     const plain = fingerprint().replaceAll(':', '').toLowerCase()
     expect(await ask(https, { port, tls: { fingerprint: plain } })).toMatchObject(alive(/401/))
   })
 
-  test("another fingerprint: life of whoever has the address, not of this host's userland; nothing is sent to it", async () => {
+  test('a wrong fingerprint only proves the kernel, and no request is sent', async () => {
     let heard = 0
     const act = (socket: Socket) => {
       socket.on('data', () => {
@@ -187,56 +187,56 @@ describe('https', () => {
     expect(heard).toBe(0)
   })
 
-  test('a certificate signed by the pinned authority', async () => {
+  test('the HTTPS probe accepts a certificate from the pinned authority', async () => {
     const port = await kept(tlsListener(unauthorized, pair))
     expect(await ask(https, { port, tls: { ca: join(dir, 'host.pem') } })).toMatchObject(alive(/401/))
   })
 
-  test('a certificate of another authority', async () => {
+  test('a certificate from another authority only proves the kernel', async () => {
     const port = await kept(tlsListener(unauthorized, pair))
     expect(await ask(https, { port, tls: { ca: join(dir, 'other.pem') } })).toMatchObject(
       kernel(/not signed by the pinned authority/),
     )
   })
 
-  test('a certificate for another address', async () => {
+  test('a certificate for another address only proves the kernel', async () => {
     const port = await kept(tlsListener(unauthorized, other))
     expect(await ask(https, { port, tls: { ca: join(dir, 'other.pem') } })).toMatchObject(kernel(/for another address/))
   })
 
-  test('a missing CA file: the probe is broken, not the host', async () => {
+  test('a missing CA file makes the probe broken rather than the host down', async () => {
     const port = await kept(tlsListener(unauthorized, pair))
     expect(await ask(https, { port, tls: { ca: join(dir, 'none.pem') } })).toMatchObject(broken(/none.pem/))
   })
 
-  test('plain HTTP where TLS was expected', async () => {
+  test('plain HTTP on an HTTPS port only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')))
     expect(await ask(https, { port })).toMatchObject(kernel(/TLS handshake failed/))
   })
 
-  test('a handshake that is never answered', async () => {
+  test('an unanswered TLS handshake only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
     expect(await ask(https, { port })).toMatchObject(kernel(/said nothing in 400ms/))
   })
 
-  test('a handshake cut off by a reset', async () => {
+  test('a reset during the TLS handshake only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.once('data', () => socket.resetAndDestroy())))
     expect(await ask(https, { port })).toMatchObject(kernel(/TLS handshake failed/))
   })
 
-  test('TLS that stands, and then silence', async () => {
+  test('a TLS connection without a response only proves the kernel', async () => {
     const port = await kept(tlsListener(() => {}, pair))
     expect(await ask(https, { port })).toMatchObject(kernel(/said nothing in 400ms/))
   })
 })
 
 describe('tcp', () => {
-  test('accepted', async () => {
+  test('an accepted TCP connection proves the kernel', async () => {
     const port = await kept(listener(() => {}))
     expect(await ask(tcp, { port })).toMatchObject(kernel(/^connection accepted$/))
   })
 
-  test('the banner, in pieces', async () => {
+  test('the TCP probe accepts a banner that arrives in pieces', async () => {
     const act = (socket: Socket) => {
       socket.write('SS')
       setTimeout(() => socket.write('H-2.0-OpenSSH_9.2\r\n'), 50)
@@ -245,22 +245,22 @@ describe('tcp', () => {
     expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(alive(/^banner 'SSH-2.0-OpenSSH_9.2'$/))
   })
 
-  test('another banner', async () => {
+  test('a wrong banner only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.write('220 mail\r\n')))
     expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(kernel(/unexpected banner '220 mail\.\.'/))
   })
 
-  test('no banner', async () => {
+  test('a missing banner only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
     expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(kernel(/said nothing/))
   })
 
-  test('half a banner', async () => {
+  test('a partial banner only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.write('SSH')))
     expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(kernel(/only 'SSH'/))
   })
 
-  test('a banner pattern, after other lines', async () => {
+  test('a banner pattern matches after other lines', async () => {
     const act = (socket: Socket) => {
       socket.write('welcome\r\n')
       setTimeout(() => socket.write('220 ready\r\n'), 50)
@@ -269,7 +269,7 @@ describe('tcp', () => {
     expect(await ask(tcp, { port, bannerPattern: '220 \\w+' })).toMatchObject(alive(/banner/))
   })
 
-  test('a banner pattern that never comes, in a flood', async () => {
+  test('the TCP probe stops reading a flood that never matches the banner pattern', async () => {
     const act = (socket: Socket) => {
       const flood = () => socket.write('x'.repeat(65_536), (error) => error ?? setImmediate(flood))
       flood()
@@ -283,45 +283,45 @@ describe.each([
   ['tcp', tcp],
   ['http', http],
   ['https', https],
-])('%s, where no connection comes about', (_name, kind) => {
+])('%s without a connection', (_name, kind) => {
   const any = kind as ProbeDriver<unknown, ProbeDeps>
 
-  test('refused: the kernel says so', async () => {
+  test('a refused connection proves the kernel', async () => {
     expect(await ask(any, { port: await closedPort() })).toMatchObject(kernel(/^connection refused$/))
   })
 
-  test('no answer at all: silence', async () => {
+  test('a connection attempt without a reply counts as not responding', async () => {
     const port = await kept(blackhole())
     expect(await ask(any, { port })).toMatchObject(silence(/^no answer in 400ms$/))
   })
 
-  test('no answer, and our canary does not reply either: broken', async () => {
+  test('a missing reply counts as broken if the self-test also fails', async () => {
     const port = await kept(blackhole())
     const dead: Canary = { ask: async () => 'no answer in 5s', close: async () => {} }
     const answer = await ask(any, { port }, { deps: { openCanary: () => dead } })
     expect(answer).toMatchObject(broken(/canary did not answer either: no answer in 5s/))
   })
 
-  test('a dead canary does not take life away', async () => {
+  test('a failed self-test does not invalidate a reply', async () => {
     const dead: Canary = { ask: async () => 'no answer in 5s', close: async () => {} }
     const answer = await ask(any, { port: await closedPort() }, { deps: { openCanary: () => dead } })
     expect(answer).toMatchObject(kernel(/refused/))
   })
 
-  test('a name without an address: broken', async () => {
+  test('the probe is broken for a name that does not resolve', async () => {
     const sentence = 'the name pve1 cannot be looked up (ENOTFOUND)'
     const resolve = async () => ({ ok: false as const, sentence, noSuchName: true })
     const answer = await ask(any, { port: 1 }, { address: 'pve1', deps: { resolve } })
     expect(answer).toMatchObject({ ...broken(/looked up/), noSuchName: true })
   })
 
-  test('a name with an address', async () => {
+  test('a name is resolved before it is probed', async () => {
     const port = await closedPort()
     const resolve = async () => ({ ok: true as const, address: '127.0.0.1' })
     expect(await ask(any, { port }, { address: 'pve1', deps: { resolve } })).toMatchObject(kernel(/refused/))
   })
 
-  test('aborted: broken, at once', async () => {
+  test('an aborted probe is reported as broken at once', async () => {
     const port = await kept(blackhole())
     const controller = new AbortController()
     const answer = ask(any, { port, timeout: '50s' }, { signal: controller.signal, deadlineMs: 60_000 })
@@ -330,15 +330,15 @@ describe.each([
     expect(await ask(any, { port }, { signal: AbortSignal.abort() })).toMatchObject(broken(/aborted/))
   })
 
-  test('a deadline that leaves less than half of the timeout: silence is not concluded', async () => {
+  test('a missing reply does not count if the deadline left less than half of the timeout', async () => {
     const port = await kept(blackhole())
     const answer = await ask(any, { port, timeout: '5s' }, { deadlineMs: 600 })
     expect(answer).toMatchObject(broken(/too little time \(no answer in \d+ms\)/))
   })
 })
 
-describe('a round of many', () => {
-  test('ends within its deadline though most of them hang, and asks each of them once', async () => {
+describe('a round with many targets', () => {
+  test('a round probes each target once within its deadline, even if most of them hang', async () => {
     const dead = await kept(blackhole())
     const living = await kept(listener((socket) => socket.write('SSH-2.0-x\r\n')))
     const probe = await tcp.create()
@@ -355,11 +355,11 @@ describe('a round of many', () => {
     expect(answers).toHaveLength(400)
     expect(answers.filter(({ says }) => says === 'life')).toHaveLength(100)
     expect(answers.filter(({ says }) => says === 'silence')).toHaveLength(300)
-    // Not the clock but the plan is at stake: one after another, or 64 at once, would take far longer.
+    // This checks the concurrency rather than the speed. Probing one at a time, or 64 at once, would take far longer.
     expect(tookMs).toBeLessThan(30_000)
   })
 
-  test('our own lack of file descriptors: broken, and those that could be asked are answered', async () => {
+  test('running out of file descriptors breaks only the probes that could not connect', async () => {
     const script = fileURLToPath(new URL('../../test/sockets/few-descriptors.ts', import.meta.url))
     const port = await kept(blackhole())
     const child = spawn('/bin/sh', ['-c', 'ulimit -n 64; exec "$0" "$1" "$2"', process.execPath, script, `${port}`], {
@@ -375,7 +375,7 @@ describe('a round of many', () => {
     expect(answers.some(({ says }) => says === 'life')).toBe(false)
   })
 
-  test('an event loop that was held up reads its answers before it concludes silence', async () => {
+  test('replies that arrived while the event loop was blocked are read before the timeout', async () => {
     const living = await kept(listener((socket) => socket.write('SSH-2.0-x\r\n')))
     const probe = await tcp.create()
     const settings = tcp.schema.parse({ port: living, timeout: '300ms' })

@@ -18,7 +18,7 @@ afterEach(() => removeDirectory(directory))
 const offline = () => openOffline(state)
 
 describe('backup', () => {
-  test('is one moment of a state that is being written, and opens as one', async () => {
+  test('a backup is a consistent snapshot of a state that is being written', async () => {
     const store = openOrFail(state)
     store.commit(
       [],
@@ -56,12 +56,12 @@ describe('backup', () => {
     copy.close()
   })
 
-  test('waits for a commit that is under way when it begins', async () => {
+  test('a backup waits for a commit that is in progress when it starts', async () => {
     const database = new DatabaseSync(join(directory, 'source.sqlite'))
     database.exec('create table notes (text)')
     database.exec("begin immediate; insert into notes values ('kept')")
     const running = backupTo(database, join(directory, 'copy.sqlite'))
-    // Long enough for the other thread to meet it.
+    // This is long enough for the backup thread to run into the commit.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200)
     database.exec('commit')
     expect(await running).toMatchObject({ ok: true })
@@ -71,7 +71,7 @@ describe('backup', () => {
     copy.close()
   })
 
-  test('never overwrites, and leaves no half file where it cannot be written', async () => {
+  test('a backup never overwrites a file and leaves no partial file on failure', async () => {
     const store = openOrFail(state)
     writeFileSync(join(directory, 'mine'), 'precious')
     expect(await store.backup(join(directory, 'mine'))).toMatchObject({ ok: false, code: 'exists' })
@@ -82,7 +82,7 @@ describe('backup', () => {
     store.close()
   })
 
-  test('a backup goes on to its end when the store is closed meanwhile', async () => {
+  test('a backup completes even if the store is closed meanwhile', async () => {
     const store = openOrFail(state)
     store.commit(
       [],
@@ -96,7 +96,7 @@ describe('backup', () => {
     openOrFail(state).close()
   })
 
-  test('put in the place of the state, it is the state', async () => {
+  test('a backup can replace the state file', async () => {
     const store = openOrFail(state)
     store.commit([putHost('pve1', 2)], [sampleEvent('x')])
     await store.backup(join(directory, 'state2.sqlite'))
@@ -111,7 +111,7 @@ describe('backup', () => {
 })
 
 describe('a state that is not in use', () => {
-  test('is read, exported and copied without a change to it', async () => {
+  test('an offline state is read, exported and copied without being changed', async () => {
     const store = openOrFail(state)
     store.commit([putHost('pve1', 2)], [sampleEvent('x')])
     store.close()
@@ -128,7 +128,7 @@ describe('a state that is not in use', () => {
     again.close()
   })
 
-  test('is refused while a store has it, missing, damaged, newer or older', () => {
+  test('offline access is refused if the state is in use, missing, damaged, newer or older', () => {
     expect(offline()).toMatchObject({ ok: false, code: 'missing' })
     const store = openOrFail(state)
     expect(offline()).toMatchObject({ ok: false, code: 'in-use', sentence: expect.stringContaining('Ask that one') })
@@ -146,7 +146,7 @@ describe('a state that is not in use', () => {
     expect(readdirSync(state)).toContain('state.sqlite')
   })
 
-  test('a file that may only be read stands for itself', () => {
+  test('a read-only state file can be opened offline', () => {
     const store = openOrFail(state, { now: () => atOf(0) })
     store.commit([putHost('pve1')], [])
     store.close()

@@ -24,7 +24,7 @@ describe('breadcrumbs', () => {
     expect(marks.remove('i1')).toEqual({ ok: true })
   })
 
-  test('what is put is listed by another process, and removed by operation', () => {
+  test('a breadcrumb is visible to another process and is removed by its operation', () => {
     const all = [
       breadcrumb({ outlet: '0', deviceId: '8006AB' }),
       breadcrumb({ outlet: '1' }),
@@ -46,7 +46,7 @@ describe('breadcrumbs', () => {
     expect(readdirSync(directory)).toEqual(['breadcrumbs'])
   })
 
-  test('put again replaces; files are private', () => {
+  test('writing a breadcrumb again replaces it, and the files are private', () => {
     marks.put(breadcrumb())
     marks.put(breadcrumb({ reason: 'second' }))
     expect(marks.list().marks).toEqual([breadcrumb({ reason: 'second' })])
@@ -54,13 +54,13 @@ describe('breadcrumbs', () => {
     expect(statSync(join(folder, names()[0] as string)).mode & 0o777).toBe(0o640)
   })
 
-  test('device and outlet cannot be mistaken for each other', () => {
+  test('breadcrumb file names do not confuse device and outlet', () => {
     marks.put(breadcrumb({ device: 'a/b', outlet: 'c' }))
     marks.put(breadcrumb({ device: 'a', outlet: 'b/c' }))
     expect(marks.list().marks).toHaveLength(2)
   })
 
-  test('damaged files are named and left; the rest is read', () => {
+  test('damaged breadcrumbs are reported and left in place, and the rest are read', () => {
     marks.put(breadcrumb())
     writeFileSync(join(folder, 'empty.json'), '')
     writeFileSync(join(folder, 'half.json'), JSON.stringify(breadcrumb()).slice(0, 40))
@@ -76,7 +76,7 @@ describe('breadcrumbs', () => {
     expect(names()).toEqual(unreadable)
   })
 
-  test('a breadcrumb under another name is honoured and removed all the same', () => {
+  test('a renamed breadcrumb is still read and removed', () => {
     marks.put(breadcrumb())
     renameSync(join(folder, names()[0] as string), join(folder, 'restored by hand.json'))
     expect(marks.list().marks).toEqual([breadcrumb()])
@@ -89,7 +89,7 @@ describe('breadcrumbs', () => {
     expect(marks.list()).toEqual({ marks: [], unreadable: [] })
   })
 
-  test('something else in the way is a value, not a throw', () => {
+  test('an obstructed breadcrumb path returns a failure instead of throwing', () => {
     writeFileSync(folder, '')
     expect(marks.put(breadcrumb())).toMatchObject({ ok: false, code: 'not-a-directory' })
     expect(marks.remove('i1')).toMatchObject({ ok: false })

@@ -25,8 +25,8 @@ function sentences(query: Partial<EventQuery> = {}): string[] {
   return answer.events.map((event) => event.sentence)
 }
 
-describe('what is reported is found again', () => {
-  test('with every field, newest first', () => {
+describe('querying events', () => {
+  test('events are returned with all their fields, newest first', () => {
     const full: Event = {
       code: 'refused',
       severity: 'debug',
@@ -49,7 +49,7 @@ describe('what is reported is found again', () => {
     })
   })
 
-  test('narrowed by each field and by all of them', () => {
+  test('events can be filtered by each field and by all together', () => {
     store.commit(
       [],
       [
@@ -90,7 +90,7 @@ describe('retention', () => {
     if (!answer.ok) throw new Error(answer.sentence)
     return answer
   }
-  /** Both clocks go on by `ms`. */
+  /** Advances both clocks by `ms`. */
   const pass = (ms: number) => {
     now = { wallMs: now.wallMs + ms, bootId: now.bootId, monoMs: now.monoMs + ms }
   }
@@ -99,7 +99,7 @@ describe('retention', () => {
     pass(11 * 60_000)
   }
 
-  test('removes what is too old, a bounded number a call, and keeps the rest', () => {
+  test('retention removes old events in batches and keeps the rest', () => {
     many(1_900, atOf(-91 * DAY))
     many(50, atOf(-89 * DAY))
     settle()
@@ -108,7 +108,7 @@ describe('retention', () => {
     expect(prune()).toEqual({ ok: true, removed: 0, more: false })
   })
 
-  test('removes the oldest beyond the number, whatever the clocks say', () => {
+  test('retention removes the oldest events above the count limit, regardless of the clock', () => {
     many(9_000, atOf(0))
     expect(prune()).toEqual({ ok: true, removed: 5_000, more: true })
     expect(prune()).toEqual({ ok: true, removed: 2_000, more: false })
@@ -130,7 +130,7 @@ describe('retention', () => {
     expect(sentences()).toHaveLength(11)
   })
 
-  test('what was reported while the clock stood in 1970 goes with its neighbours', () => {
+  test('events from a time when the clock showed 1970 are removed with their neighbors', () => {
     many(3, atOf(-100 * DAY))
     many(2, atOf(-1 * DAY))
     many(4, { wallMs: 5_000, bootId: 'b', monoMs: 5 })
@@ -140,7 +140,7 @@ describe('retention', () => {
     expect(sentences()).toHaveLength(7)
   })
 
-  test('ids go on after everything was removed', () => {
+  test('event IDs keep increasing after all events were removed', () => {
     many(3, atOf(-200 * DAY))
     store.close()
     store = openOrFail(directory, { now: () => now, maxEvents: 1 })

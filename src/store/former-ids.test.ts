@@ -17,7 +17,7 @@ beforeEach(() => {
 })
 afterEach(() => removeDirectory(directory))
 
-/** Every byte below the state directory, whatever SQLite thinks of it. */
+/** Returns the raw contents of all files in the state directory, bypassing SQLite. */
 function bytes(folder = directory): string {
   return readdirSync(folder, { withFileTypes: true })
     .map((entry) => {
@@ -27,7 +27,7 @@ function bytes(folder = directory): string {
     .join('\n')
 }
 
-test('a command that was pinned by its words stays pinned, and its words are nowhere any more', () => {
+test('a command device with a legacy ID stays pinned, and its arguments are scrubbed from all files', () => {
   const pin = { device: 'shed', deviceId: FORMER, model: 'command', at: atOf(0), aliases: {} }
   const before = openOrFail(directory)
   before.commit(
@@ -36,7 +36,7 @@ test('a command that was pinned by its words stays pinned, and its words are now
   )
   const sentence = `It does not say that it is ${FORMER}: nothing is switched on it.`
   before.commit([], [], [{ ...alertUpdate('Exchanged'), annotations: { summary: 'Exchanged', description: sentence } }])
-  // What is removed lies on in the free pages of the file.
+  // Deleted content remains in the free pages of the file.
   before.commit([{ collection: 'pins', key: 'old', value: { ...pin, device: 'old' } }], [])
   before.commit([{ collection: 'pins', key: 'old', value: undefined }], [])
   before.close()
@@ -60,6 +60,6 @@ test.each([
   ['fence_x ip=http://admin:hunter2@10.0.0.5/a?t=hunter2', 'fence_x ip=http://10.0.0.5/a'],
   ['fence_ipmilan ip=10.0.0.5', 'fence_ipmilan ip=10.0.0.5'],
   ['{"a": 1.50, "b": "command [1]"', '{"a": 1.50, "b": "command [1]"'],
-])('%j becomes %j', (text, renewed) => {
+])('the legacy ID in %j is replaced, giving %j', (text, renewed) => {
   expect(renewIds(text)).toBe(renewed)
 })

@@ -63,7 +63,7 @@ const step: fc.Arbitrary<Step> = fc.record({
   next: fc.constantFrom('go on' as const, 'go on' as const, 'restart' as const, 'crash' as const, 'fail' as const),
 })
 
-/** The same changes, applied in memory. */
+/** A reference model that applies the same changes in memory. */
 class Model {
   readonly collections = new Map<string, Map<string, unknown>>()
   sentences: string[] = []
@@ -73,7 +73,7 @@ class Model {
       const rows = this.collections.get(collection) ?? new Map()
       this.collections.set(collection, rows)
       if (value === undefined) rows.delete(name)
-      // JSON knows neither undefined fields nor -0.
+      // JSON cannot represent undefined fields or -0.
       else rows.set(name, JSON.parse(JSON.stringify(value)))
     }
     this.sentences = [...happenings.map(({ sentence }) => sentence).toReversed(), ...this.sentences]
@@ -86,7 +86,7 @@ class Model {
   }
 }
 
-/** What a kill leaves: the files as they are, without the checkpoint of a clean close. */
+/** Copies the files as a kill would leave them, without the checkpoint of a clean close. */
 function copyOf(directory: string, to: string): string {
   mkdirSync(to)
   for (const name of ['state.sqlite', 'state.sqlite-wal']) {
@@ -95,7 +95,7 @@ function copyOf(directory: string, to: string): string {
   return to
 }
 
-test('whatever was committed is what is loaded, through restarts, crashes and failed commits', () => {
+test('the loaded state equals the committed state across restarts, crashes and failed commits', () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
       const root = temporaryDirectory()

@@ -11,7 +11,7 @@ beforeEach(() => {
 afterEach(() => removeDirectory(directory))
 
 describe('the lock of a state directory', () => {
-  test('is had once, names its holder, and can be had again after release', () => {
+  test('the lock is exclusive, names its holder, and can be taken again after release', () => {
     const first = acquireLock(directory)
     if (!first.ok) throw new Error(first.sentence)
     const second = acquireLock(directory)
@@ -26,7 +26,7 @@ describe('the lock of a state directory', () => {
     expect(readdirSync(directory)).toEqual(['lock.sqlite'])
   })
 
-  test('two directories are two locks', () => {
+  test('different directories have independent locks', () => {
     const locks = ['a', 'b'].map((name) => acquireLock(join(directory, name)))
     for (const one of locks) {
       expect(one.ok).toBe(true)
@@ -34,21 +34,21 @@ describe('the lock of a state directory', () => {
     }
   })
 
-  test('a pid left by a dead instance is neither believed nor kept', () => {
+  test('a pid file from a dead instance is ignored and replaced', () => {
     writeFileSync(join(directory, 'lock.pid'), '1\n')
     const first = acquireLock(directory)
     expect(readFileSync(join(directory, 'lock.pid'), 'utf8')).toBe(`${process.pid}\n`)
     if (first.ok) first.lock.release()
   })
 
-  test('without a readable pid the sentence does without', () => {
+  test('the lock error omits the pid if it cannot be read', () => {
     const first = acquireLock(directory)
     writeFileSync(join(directory, 'lock.pid'), 'nonsense')
     expect(acquireLock(directory)).toMatchObject({ ok: false, pid: undefined })
     if (first.ok) first.lock.release()
   })
 
-  test('the pid file cannot be written: the lock holds all the same', () => {
+  test('the lock works even if the pid file cannot be written', () => {
     mkdirSync(join(directory, 'lock.pid'))
     const first = acquireLock(directory)
     expect(first.ok).toBe(true)
@@ -59,7 +59,7 @@ describe('the lock of a state directory', () => {
     if (again.ok) again.lock.release()
   })
 
-  test('refused where it cannot be: garbage in the lock file, a file for a directory', () => {
+  test('locking fails if the lock file holds garbage or the directory is a file', () => {
     writeFileSync(join(directory, 'lock.sqlite'), 'garbage '.repeat(1_000))
     expect(acquireLock(directory)).toMatchObject({ ok: false, code: 'corrupt' })
     writeFileSync(join(directory, 'file'), '')

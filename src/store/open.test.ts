@@ -31,7 +31,7 @@ afterEach(() => removeDirectory(directory))
 const open = (more = {}) => openStore({ directory, now: () => atOf(0), ...more })
 const ASIDE = 'state.sqlite.corrupt-20260115T030000Z'
 
-/** A state with content, the newest of which (as after SIGKILL) is in the journal only. */
+/** Creates a state whose newest content is only in the WAL, as after a SIGKILL. */
 function crashed(): void {
   const first = openOrFail(directory)
   first.commit(
@@ -45,7 +45,7 @@ function crashed(): void {
     join(directory, name),
     join(directory, `${name}.kept`),
   ])
-  // By a copy: what a kill leaves, without the checkpoint of a clean close.
+  // Restoring the copies reproduces a kill, without the checkpoint of a clean close.
   for (const [from, to] of saved) copyFileSync(from as string, to as string)
   store.close()
   for (const [to, from] of saved) {
@@ -59,7 +59,7 @@ function closed(): void {
   openOrFail(directory).close()
 }
 
-/** The lost state was kept as it was, a new one works, and the answer says both. */
+/** Asserts that the lost state was preserved, that a new one works, and that the result reports both. */
 function expectRecovered(kept: Record<string, Buffer>): void {
   const opening = open()
   if (!opening.ok) throw new Error(opening.sentence)
@@ -79,7 +79,7 @@ function expectRecovered(kept: Record<string, Buffer>): void {
   again.store.close()
 }
 
-describe('a damaged state is moved aside, unchanged, and a new one begun', () => {
+describe('a damaged state is moved aside unchanged and replaced', () => {
   const DAMAGE: Record<string, () => void> = {
     'not a database': () => writeFileSync(file, 'this is not a database\n'.repeat(500)),
     'one byte': () => writeFileSync(file, 'x'),
@@ -95,37 +95,37 @@ describe('a damaged state is moved aside, unchanged, and a new one begun', () =>
     writeFileSync(file, content)
   }
 
-  test.each(Object.keys(DAMAGE))('%s', (name) => {
+  test.each(Object.keys(DAMAGE))('a damaged state is moved aside: %s', (name) => {
     closed()
     DAMAGE[name]?.()
     expectRecovered({ [ASIDE]: readFileSync(file) })
   })
 
-  test('empty', () => {
+  test('an empty state file is moved aside', () => {
     closed()
     truncateSync(file, 0)
     expectRecovered({ [ASIDE]: Buffer.alloc(0) })
   })
 
-  test('empty with all of its content in the journal: SQLite would drop the journal', () => {
+  test('an empty state file is moved aside with its WAL, which SQLite would discard', () => {
     crashed()
     truncateSync(file, 0)
     expectRecovered({ [`${ASIDE}-wal`]: readFileSync(`${file}-wal`) })
   })
 
-  test('gone with its journal left: SQLite would drop that too', () => {
+  test('a WAL without its state file is moved aside, although SQLite would discard it', () => {
     crashed()
     rmSync(file)
     expectRecovered({ [`${ASIDE}-wal`]: readFileSync(`${file}-wal`) })
   })
 
-  test('damaged below its journal: neither is merged nor tidied up', () => {
+  test('a damaged state file and its WAL are moved aside without a checkpoint', () => {
     crashed()
     overwrite(4096 * 20, 4096)
     expectRecovered({ [ASIDE]: readFileSync(file), [`${ASIDE}-wal`]: readFileSync(`${file}-wal`) })
   })
 
-  test('a table is missing', () => {
+  test('a state with a missing table is moved aside', () => {
     closed()
     const database = new DatabaseSync(file)
     database.exec('drop table event')
@@ -133,7 +133,7 @@ describe('a damaged state is moved aside, unchanged, and a new one begun', () =>
     expectRecovered({ [ASIDE]: readFileSync(file) })
   })
 
-  test('again and again: every one is kept', () => {
+  test('every damaged state is kept if the damage recurs', () => {
     for (let count = 0; count < 4; count += 1) {
       writeFileSync(file, `garbage ${count}`)
       const opening = open()
@@ -147,7 +147,7 @@ describe('a damaged state is moved aside, unchanged, and a new one begun', () =>
     )
   })
 
-  test('random bytes anywhere: it opens or it is moved, and never throws', () => {
+  test('a state with random corruption is opened or moved aside, and never throws', () => {
     closed()
     const sound = readFileSync(file)
     let seed = 7
@@ -166,7 +166,7 @@ describe('a damaged state is moved aside, unchanged, and a new one begun', () =>
         opening.store.events({ limit: 10 })
         opening.store.close()
       } else {
-        // The bytes of the schema version or of the application id were hit: left for a person to judge.
+        // The schema version or the application ID was corrupted, so the file is left for an operator to inspect.
         expect(['foreign', 'newer-schema']).toContain(opening.code)
         expect(readFileSync(file).equals(content)).toBe(true)
       }
@@ -174,7 +174,7 @@ describe('a damaged state is moved aside, unchanged, and a new one begun', () =>
   })
 })
 
-test('a crash while the first state was being built leaves nothing that matters', () => {
+test('a crash during the creation of the first state is harmless', () => {
   for (const suffix of ['', '-wal', '-journal', '-shm']) writeFileSync(`${file}.new${suffix}`, 'half')
   const opening = open()
   expect(opening).toMatchObject({ ok: true, found: { created: true } })
@@ -182,27 +182,27 @@ test('a crash while the first state was being built leaves nothing that matters'
   expect(readdirSync(directory)).toEqual(['state.sqlite'])
 })
 
-test('what only the journal holds after a crash is there', () => {
+test('commits that are only in the WAL survive a crash', () => {
   crashed()
   const store = openOrFail(directory)
   expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
   store.close()
 })
 
-describe('refused with a sentence, and left as it is', () => {
+describe('opening is refused with a message and changes nothing', () => {
   const refusedWith = (code: string, sentence: string, more = {}) => {
     const opening = open(more)
     expect(opening).toMatchObject({ ok: false, code })
     expect(opening).toHaveProperty('sentence', expect.stringContaining(sentence))
   }
 
-  test('the directory is a file', () => {
+  test('opening is refused if the directory is a file', () => {
     writeFileSync(join(directory, 'a'), '')
     refusedWith('not-a-directory', 'cannot be used', { directory: join(directory, 'a') })
     refusedWith('not-a-directory', 'cannot be used', { directory: join(directory, 'a', 'b') })
   })
 
-  test('the file is a directory, or a link', () => {
+  test('opening is refused if the state file is a directory or a link', () => {
     mkdirSync(file)
     refusedWith('not-a-file', 'it is not a plain file')
     rmSync(file, { recursive: true })
@@ -211,7 +211,7 @@ describe('refused with a sentence, and left as it is', () => {
     expect(existsSync(file)).toBe(false)
   })
 
-  test('a state of a newer version', () => {
+  test('a state from a newer version is refused', () => {
     openOrFail(directory).close()
     const database = new DatabaseSync(file)
     database.exec('pragma user_version = 99')
@@ -221,14 +221,14 @@ describe('refused with a sentence, and left as it is', () => {
     expect(readFileSync(file).equals(before)).toBe(true)
   })
 
-  test('a database of another program', () => {
+  test('a database of another program is refused', () => {
     const database = new DatabaseSync(file)
     database.exec('create table photos (id)')
     database.close()
     refusedWith('foreign', 'is a database of another program')
   })
 
-  test('a state that another store has', () => {
+  test('a state that another store has open is refused', () => {
     const store = openOrFail(directory)
     refusedWith('in-use', 'another process is using it')
     expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
@@ -244,7 +244,7 @@ describe('refused with a sentence, and left as it is', () => {
       expect(opening).toHaveProperty('sentence', expect.stringContaining('access is denied'))
     }
 
-    test('a directory that may not be made, entered or written', () => {
+    test('opening is refused without permission to create, enter or write the directory', () => {
       chmodSync(directory, 0o755)
       refusedAsNobody()
       refusedAsNobody(join(directory, 'new'))
@@ -253,7 +253,7 @@ describe('refused with a sentence, and left as it is', () => {
       expect(readdirSync(directory)).toEqual([])
     })
 
-    test('a state, or its journal, that belongs to somebody else', () => {
+    test('opening is refused if the state or its WAL belongs to another user', () => {
       crashed()
       chownSync(directory, NOBODY, NOBODY)
       chmodSync(file, 0o600)
@@ -267,7 +267,7 @@ describe('refused with a sentence, and left as it is', () => {
       expect(openAsNobody(directory)).toMatchObject({ ok: true, found: { created: false } })
     })
 
-    test('a damaged state is moved by its own user', () => {
+    test('an unprivileged user can move their own damaged state aside', () => {
       writeFileSync(file, 'garbage')
       chownSync(directory, NOBODY, NOBODY)
       chownSync(file, NOBODY, NOBODY)
@@ -278,7 +278,7 @@ describe('refused with a sentence, and left as it is', () => {
 
 const NOBODY = 65_534
 
-/** What `openStore` answers to another user, in a process of that user. */
+/** Returns the result of `openStore` in a process that runs as another user. */
 function openAsNobody(path: string): unknown {
   const script = `
     import { openStore } from '${import.meta.dirname}/open.ts'
@@ -307,11 +307,11 @@ describe('migrations', () => {
     sql: `alter table event add column note text; update event set note = 'old';`,
   }
 
-  test('ship numbered without a gap', () => {
+  test('the shipped migrations are numbered without a gap', () => {
     expect(shipped.map(({ version }) => version)).toEqual(shipped.map((_, index) => index + 1))
   })
 
-  test('bring an older state up to date and keep its content', () => {
+  test('migrations update an older state and keep its content', () => {
     closed()
     const opening = open({ migrations: [...shipped, next] })
     if (!opening.ok) throw new Error(opening.sentence)
@@ -321,7 +321,7 @@ describe('migrations', () => {
     expect(open()).toMatchObject({ ok: false, code: 'newer-schema' })
   })
 
-  test('one that fails leaves no trace, and the older program still works', () => {
+  test('a failed migration leaves no trace, and the older program still works', () => {
     closed()
     const broken = { ...next, sql: `${next.sql} insert into nowhere values (1);` }
     const opening = open({ migrations: [...shipped, broken] })
@@ -333,7 +333,7 @@ describe('migrations', () => {
     expect(readdirSync(directory).map((name) => basename(name))).toEqual(['state.sqlite'])
   })
 
-  test('a state from before the alerts is taken over whole, and takes alerts', async () => {
+  test('a state from before the alert tables is migrated completely and accepts alerts', async () => {
     versionOne()
     const store = openOrFail(directory)
     expect(store.load().hosts).toEqual({ pve1: hostRecord('pve1', 3) })
@@ -347,7 +347,7 @@ describe('migrations', () => {
     again.close()
   })
 
-  test('a state whose alerts are missing was tampered with: moved aside like any damage', () => {
+  test('a state whose alert tables are missing is moved aside as damaged', () => {
     closed()
     const database = new DatabaseSync(file)
     database.exec('drop table delivery_event')
@@ -355,7 +355,7 @@ describe('migrations', () => {
     expectRecovered({ [ASIDE]: readFileSync(file) })
   })
 
-  /** As the first version of the program wrote it. */
+  /** Creates a state as the first version of the program wrote it. */
   function versionOne(): void {
     const database = new DatabaseSync(file)
     database.exec(`pragma journal_mode = wal; ${shipped[0]?.sql}`)

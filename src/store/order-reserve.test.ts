@@ -20,7 +20,7 @@ const PAUSE: Order = { order: 'pause', target: '*', by: 'anna', reason: 'rack' }
 const RESUME: Order = { order: 'resume', target: '*', by: 'anna' }
 const MAINTENANCE: Order = { order: 'maintenance', host: HOST, forMs: 3_600_000, by: 'anna', reason: 'fan' }
 
-/** An engine on a real database, whose commits fail while `disk.isFull`. */
+/** Creates an engine on a real database, whose commits fail while `disk.isFull` is true. */
 function site() {
   const directory = mkdtempSync(join(tmpdir(), 'reserve-'))
   const clock = new ManualClock()
@@ -60,7 +60,7 @@ function site() {
 
 const holds = ({ state }: Engine) => Object.values(state.claims).map(({ reason }) => reason)
 
-test('orders on a full disk survive restarts, and so does their undoing', async () => {
+test('orders and their cancellations survive restarts on a full disk', async () => {
   const { disk, restart, file } = site()
   const first = restart()
   expect(statSync(file).size).toBe(256 * 1024)
@@ -78,7 +78,7 @@ test('orders on a full disk survive restarts, and so does their undoing', async 
   expect(holds(restart())).toEqual(['fan', 'cable'])
 })
 
-test('a reserved order does not come back after it was undone with room on the disk', async () => {
+test('a reserved order does not come back after it was cancelled on a writable disk', async () => {
   const { disk, restart } = site()
   const engine = restart()
   disk.isFull = true
@@ -88,7 +88,7 @@ test('a reserved order does not come back after it was undone with room on the d
   expect(holds(restart())).toEqual([])
 })
 
-test('a write to the reserve that was cut short leaves the earlier orders', async () => {
+test('an interrupted write to the reserve keeps the earlier orders', async () => {
   const { disk, restart, file } = site()
   const engine = restart()
   disk.isFull = true
@@ -101,7 +101,7 @@ test('a write to the reserve that was cut short leaves the earlier orders', asyn
   expect(holds(restart())).toEqual(['rack'])
 })
 
-test('if the reserve fails too, an order is obeyed and says that it is not stored, also when repeated', async () => {
+test('if the reserve fails too, an order takes effect and reports that it is not stored, even when repeated', async () => {
   const { disk, restart, file } = site()
   const engine = restart()
   disk.isFull = true

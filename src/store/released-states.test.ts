@@ -36,14 +36,14 @@ function open(directory: string) {
   return opening
 }
 
-/** Opens a copy. `stored`: the core's rows as the released version wrote them. */
+/** Opens a copy of a fixture. `stored` holds the core's rows as the released version wrote them. */
 function openReleased(name: string) {
   const { directory, file } = copyOf(name, 'schema-3')
   const stored = query(file, 'select collection, key, value from entity')
   return { ...open(directory), stored }
 }
 
-/** The rows of the alert store that have one kind, by key. */
+/** Returns the alert store's records of one kind, by key. */
 function keptIn(file: string, kind: string) {
   const rows = query(file, `select key, value from kept where kind = '${kind}'`)
   return Object.fromEntries(rows.map(({ key, value }) => [key, JSON.parse(String(value))]))
@@ -52,7 +52,7 @@ function keptIn(file: string, kind: string) {
 test.each([
   ['cycling', { entities: 34, events: 269, incidents: 32, timeline: 161, deliveries: 65, reboots: 4 }],
   ['power-failure', { entities: 27, events: 232, incidents: 24, timeline: 111, deliveries: 42, reboots: 1 }],
-])('the state "%s" of schema 3 opens whole: no row is set aside', (name, counts) => {
+])('the state "%s" of schema 3 opens without quarantining any row', (name, counts) => {
   const { store, found, stored } = openReleased(name)
   expect(found).toEqual({ created: false, unreadable: [] })
 
@@ -65,7 +65,7 @@ test.each([
   expect(NODES.map((node) => store.tails.seen(node))).toMatchObject(NODES)
   expect(NODES.flatMap((node) => store.tails.judged(node, ALL.limit))).toHaveLength(counts.reboots)
 
-  // Rows of the alert path are set aside only when a transaction reads them.
+  // Alert rows are only quarantined when a transaction reads them.
   const read = store.alerts.transact((rows) => {
     const incidents = store.alerts.listIncidents(ALL)
     expect(incidents).toHaveLength(counts.incidents)

@@ -28,7 +28,7 @@ afterEach(() => removeDirectory(directory))
 
 const file = () => join(directory, 'state.sqlite')
 
-/** Changes the file as damage or another program would, while no store has it. */
+/** Modifies the closed file, as corruption or another program would. */
 function edit(sql: string): void {
   const database = new DatabaseSync(file())
   database.exec(sql)
@@ -52,7 +52,7 @@ describe('commit and load', () => {
     expect(readdirSync(join(directory, 'a', 'b'))).toEqual(['state.sqlite'])
   })
 
-  test('what was committed is there after a restart', () => {
+  test('committed data survives a restart', () => {
     const store = openOrFail(directory)
     const changes: Change[] = [
       putHost('pve1', 2),
@@ -76,14 +76,14 @@ describe('commit and load', () => {
     again.close()
   })
 
-  test('of changes to one key in one commit the last counts', () => {
+  test('the last of several changes to one key in a commit wins', () => {
     const store = openOrFail(directory)
     store.commit([putHost('pve1', 1), { collection: 'hosts', key: 'pve1', value: undefined }, putHost('pve1', 5)], [])
     expect(store.load().hosts.pve1).toEqual(hostRecord('pve1', 5))
     store.close()
   })
 
-  test('odd names are names like any other', () => {
+  test('keys with unusual characters are stored like any others', () => {
     const store = openOrFail(directory)
     const names = ['__proto__', 'constructor', '', 'ünïcode 🦫', "a'b;--", 'x/y']
     store.commit(
@@ -109,7 +109,7 @@ describe('commit and load', () => {
   })
 })
 
-describe('a commit that cannot be', () => {
+describe('a failing commit', () => {
   test('a record that could not be read back is refused before it is written', () => {
     const store = openOrFail(directory)
     const broken = { ...operation, holdMs: Number.NaN }
@@ -123,7 +123,7 @@ describe('a commit that cannot be', () => {
     store.close()
   })
 
-  test('one bad event takes the whole commit with it', () => {
+  test('one invalid event fails the whole commit', () => {
     const store = openOrFail(directory)
     const bad = sampleEvent('bad', { at: { ...atOf(0), wallMs: Number.NaN } })
     expect(store.commit([putHost('pve1')], [sampleEvent('good'), bad])).toMatchObject({ ok: false, code: 'invalid' })
@@ -133,7 +133,7 @@ describe('a commit that cannot be', () => {
     store.close()
   })
 
-  test('after close everything answers, and nothing is written', async () => {
+  test('after close, every store method returns and nothing is written', async () => {
     const store = openOrFail(directory)
     store.close()
     store.close()
@@ -144,7 +144,7 @@ describe('a commit that cannot be', () => {
     expect(() => store.load()).toThrow(StateUnreadable)
   })
 
-  test.each(['state.sqlite', 'state.sqlite-wal'])('%s removed while in use is noticed', (name) => {
+  test.each(['state.sqlite', 'state.sqlite-wal'])('the store notices that %s was removed while in use', (name) => {
     const store = openOrFail(directory)
     expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
     unlinkSync(join(directory, name))
@@ -164,7 +164,7 @@ describe('a commit that cannot be', () => {
   })
 })
 
-test('without room a commit fails whole, and the next one with room succeeds', () => {
+test('a commit fails entirely on a full disk, and the next one succeeds once there is space', () => {
   openOrFail(directory).close()
   const opening = openDatabase(file(), shippedMigrations())
   if (!opening.ok) throw new Error(opening.sentence)
@@ -202,7 +202,7 @@ describe('unreadable rows', () => {
     ['not the shape', `update entity set value = '{"host":"pve1"}' where key = 'pve1'`, 'cycleTimes'],
     ['null', `update entity set value = 'null' where key = 'pve1'`, 'expected object'],
     ['broken text', `update entity set value = cast(x'7bff00fe' as text) where key = 'pve1'`, 'it is not JSON'],
-  ])('%s: reported, kept aside, and the rest is used', (_, sql, reason) => {
+  ])('an unreadable row is reported and quarantined, and the rest are used: %s', (_, sql, reason) => {
     damage(sql)
     const opening = openStore({ directory, now: () => atOf(7) })
     if (!opening.ok) throw new Error(opening.sentence)

@@ -19,11 +19,11 @@ const DONE = { ok: true, value: undefined } as const
 const ENDED: ApiOutcome<TaskEnd> = { ok: true, value: { ok: true, exitStatus: 'OK' } as TaskEnd }
 const refused = (code: string) => ({ ok: false, code, sentence: `It says ${code}.` }) as ApiOutcome<never>
 
-/** A cluster that answers as a test says, and shows the views that its actions make. */
+/** A fake cluster that responds as the test specifies and updates its views after each action. */
 class Bench extends FakeCluster {
   readonly acts: ClusterAction[] = []
   answer: (action: ClusterAction) => ApiOutcome<TaskEnd | undefined> = () => DONE
-  /** What the next look shows. */
+  /** The views that the next poll returns. */
   next: ClusterViews | undefined
 
   constructor() {
@@ -74,7 +74,7 @@ function bench() {
   return { clock, cluster, shell, sent, run }
 }
 
-/** The healthy cluster with a guest that is stopped, or HA as given. */
+/** Returns the views of a healthy cluster, with the given guest or HA state changed. */
 function viewsWith(part: { stopped?: string; running?: string; ha?: Partial<HaStatus> }): ClusterViews {
   const healthy = healthyViews()
   const views = Object.entries(healthy.views).map(([name, view]) => {
@@ -99,7 +99,7 @@ const stop: AddressedAction = { do: 'stop-guest', cluster: 'home', node: 'pve1',
 const services = [{ sid: 'vm:100', request: 'started' }] as const
 
 describe('a guest', () => {
-  test('is stopped when it is seen stopped, whatever the answer was', async () => {
+  test('stopping a guest succeeds once it is seen stopped, whatever the API responded', async () => {
     const { cluster, run } = bench()
     cluster.answer = () => refused('timeout')
     cluster.next = viewsWith({ stopped: 'qemu/100' })
@@ -111,14 +111,14 @@ describe('a guest', () => {
     ['timeout', 'unclear'],
     ['unreachable', 'unclear'],
     ['forbidden', 'failed'],
-  ])('that runs on after %s is %s', async (code, outcome) => {
+  ])('stopping a guest that keeps running after %s is reported as %s', async (code, outcome) => {
     const { cluster, run } = bench()
     cluster.next = viewsWith({ running: 'qemu/100' })
     cluster.answer = () => refused(code)
     expect(await run(stop)).toMatchObject({ outcome, code, sentence: `It says ${code}.` })
   })
 
-  test('whose task failed was not stopped', async () => {
+  test('stopping a guest fails if its task failed', async () => {
     const { cluster, run } = bench()
     cluster.next = viewsWith({ running: 'qemu/100' })
     cluster.answer = () => ({ ok: true, value: { ok: false, exitStatus: 'VM is locked' } as TaskEnd })
@@ -129,7 +129,7 @@ describe('a guest', () => {
     })
   })
 
-  test('is started when it is seen running', async () => {
+  test('starting a guest succeeds once it is seen running', async () => {
     const { cluster, run } = bench()
     const start: AddressedAction = { do: 'start-guest', cluster: 'home', node: 'pve1', guest: 'qemu/100' }
     cluster.answer = () => refused('timeout')
@@ -140,7 +140,7 @@ describe('a guest', () => {
   })
 })
 
-test('a task that only asked HA to stop a guest is no end: it is waited for', async () => {
+test('the runner waits for the guest to stop if the task only asked HA to stop it', async () => {
   const { clock, cluster, run } = bench()
   let result: ActionResult | undefined
   cluster.next = viewsWith({ running: 'qemu/100' })
@@ -159,7 +159,7 @@ test('a task that only asked HA to stop a guest is no end: it is waited for', as
 describe('HA', () => {
   const quiet: AddressedAction = { do: 'quiet-ha', cluster: 'home', way: 'disarm' }
 
-  test('is quiet only once it is seen disarmed, and every LRM has let go', async () => {
+  test('disarming HA succeeds only once it is seen disarmed and every LRM has released its watchdog', async () => {
     const { clock, cluster, run } = bench()
     let result: ActionResult | undefined
     const running = run(quiet).then((ended) => {
@@ -176,19 +176,19 @@ describe('HA', () => {
     expect(result?.outcome).toBe('done')
   })
 
-  test('that does not follow in time is unclear', async () => {
+  test('the outcome is unclear if HA does not apply the change in time', async () => {
     const { clock, run } = bench()
     const running = run(quiet)
     await clock.pass(60_000)
     expect((await running).outcome).toBe('unclear')
   })
 
-  test('of older versions is quiet once each service is ignored, and armed once each has its request again', async () => {
+  test('on older versions, HA is paused once every service is ignored and armed once every requested state is restored', async () => {
     const { clock, cluster, run } = bench()
     const service = { sid: 'vm:100', node: 'pve1', state: 'ignored', requestState: 'ignored' }
     const kept = { ...service, state: 'started' }
     cluster.next = viewsWith({ ha: { services: [kept] as unknown as HaStatus['services'] } })
-    // The manager still starts again what is stopped.
+    // The manager still restarts stopped guests at this point.
     const ignoring = run({ ...quiet, way: 'ignore', services })
     await clock.pass(4_000)
     cluster.next = viewsWith({ ha: { services: [service] as unknown as HaStatus['services'] } })
@@ -206,7 +206,7 @@ describe('HA', () => {
     ])
   })
 
-  test('is not asked further where one service is refused', async () => {
+  test('changing HA services stops at the first one that is refused', async () => {
     const { cluster, run } = bench()
     cluster.answer = () => refused('forbidden')
     const two = [...services, { sid: 'vm:101', request: 'started' }]
@@ -221,7 +221,7 @@ describe('a node', () => {
     return { do: 'shutdown-node', cluster: 'home', node, host: node, by }
   }
 
-  test('is ordered down through the API or by SSH, as is asked', async () => {
+  test('a node is shut down through the API or SSH, as requested', async () => {
     const { cluster, shell, run } = bench()
     expect((await run(down('api'))).outcome).toBe('done')
     expect((await run(down('ssh'))).outcome).toBe('done')
@@ -229,7 +229,7 @@ describe('a node', () => {
     expect(shell.acts).toEqual(['shut-down pve2'])
   })
 
-  test('that SSH does not reach is refused without asking; what may have arrived is unclear', async () => {
+  test('an SSH action fails for a node without SSH, and is unclear if the command may have arrived', async () => {
     const { shell, run } = bench()
     expect(await run(down('ssh', 'pve3'))).toMatchObject({ outcome: 'failed', code: 'not-configured' })
     expect(shell.acts).toEqual([])
@@ -240,7 +240,7 @@ describe('a node', () => {
     expect((await run(down('ssh'))).outcome).toBe('failed')
   })
 
-  test('is woken by us and by its cluster; one of both is enough', async () => {
+  test('waking a node succeeds if either the watchdog or its cluster sends the packet', async () => {
     const { cluster, sent, run } = bench()
     const wake: AddressedAction = { do: 'wake', cluster: 'home', node: 'pve2', host: 'pve2', mac: 'bc:24:11:00:00:02' }
     cluster.answer = () => refused('unreachable')
@@ -254,7 +254,7 @@ describe('a node', () => {
 })
 
 describe('Ceph', () => {
-  test('has the flags set or taken off that are asked for, in their order, and fails at a refusal', async () => {
+  test('Ceph flags are set or cleared in order, and the action fails at a refusal', async () => {
     const { cluster, run } = bench()
     await run({ do: 'ceph-flags', cluster: 'home', set: true, flags: ['noout'] })
     await run({ do: 'ceph-flags', cluster: 'home', set: false, flags: OLD_CEPH_FLAGS })
@@ -270,7 +270,7 @@ describe('Ceph', () => {
 })
 
 describe('any action', () => {
-  test('of a cluster that is not configured fails with a sentence', async () => {
+  test('an action on an unconfigured cluster fails with a message', async () => {
     const { run } = bench()
     const actions: AddressedAction[] = [
       { ...stop, cluster: 'gone' } as AddressedAction,
@@ -283,7 +283,7 @@ describe('any action', () => {
     }
   })
 
-  test('that is never answered is unclear after its limit', async () => {
+  test('an action without a response is unclear after its timeout', async () => {
     const { clock, cluster, run } = bench()
     cluster.answer = () => new Promise(() => {}) as never
     const running = run(stop, 30_000)
@@ -291,7 +291,7 @@ describe('any action', () => {
     expect(await running).toEqual({ outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' })
   })
 
-  test('that meets an internal error fails, and says which', async () => {
+  test('an action that hits an internal error fails and reports the error', async () => {
     const { cluster, run } = bench()
     cluster.answer = () => {
       throw new Error('no such shape')
@@ -308,7 +308,7 @@ describe('the gate', () => {
   const paused = () => decide(calm(), { kind: 'operator', order: pause }, NOON).state
   const dryRun = (): State => calm({ policy: { ...calm().policy, mode: 'dry-run' } })
 
-  /** `write` stands for every call that changes something. */
+  /** `write` stands in for every call that changes something. */
   function gated(state: () => State, gate?: Gate) {
     const write = vi.fn(async () => ENDED)
     const client = {
@@ -333,7 +333,7 @@ describe('the gate', () => {
     ['guest-recovery', { do: 'reset-vm', ...VM }],
     ['patching', SNAPSHOT],
     ['update', START],
-  ])('sends nothing for %s in dry-run or on a paused host', async (purpose, work) => {
+  ])('the runner sends nothing for %s in dry-run or on a paused host', async (purpose, work) => {
     for (const [state, code, writes] of [
       [dryRun, 'dry-run', 0],
       [paused, 'paused', 0],
@@ -350,13 +350,13 @@ describe('the gate', () => {
     ['arm-ha', { do: 'arm-ha', way: 'disarm' }],
     ['order', { do: 'on-node', node: 'pve2', act: 'start-mux' }],
     ['order', { do: 'set-watchdog', device: undefined, ...VM }],
-  ])('lets a person’s %s pass in dry-run and on a paused host', async (purpose, work) => {
+  ])('the runner allows an operator’s %s in dry-run and on a paused host', async (purpose, work) => {
     const { perform, write } = gated(() => ({ ...paused(), policy: dryRun().policy }))
     expect(await perform(purpose, work)).toMatchObject({ outcome: 'done' })
     expect(write).toHaveBeenCalledOnce()
   })
 
-  test('sees a pause that begins while etcd confirms the leadership', async () => {
+  test('the runner notices a pause that begins while etcd confirms the leadership', async () => {
     let state = calm()
     const permit = async () => {
       state = paused()
@@ -367,12 +367,12 @@ describe('the gate', () => {
     expect(write).not.toHaveBeenCalled()
   })
 
-  test('lets a follower serve Ansible', async () => {
+  test('the runner on a follower still serves Ansible', async () => {
     const { perform } = gated(calm, { refusal: () => TERM_OVER.sentence, permit: async () => TERM_OVER })
     expect(await perform('patching', SNAPSHOT)).toMatchObject({ outcome: 'done' })
   })
 
-  test('lets a pause hold an update, but neither its abort nor the power failure plan', async () => {
+  test('a pause blocks an update, but not its abort or the power failure plan', async () => {
     const sent = { id: 'action-1', cluster: 'home', limitMs: 60_000 }
     const update = { ...sent, host: 'pve2', work: { do: 'end-trial' } } as const
     const aborted = () => ({ ...paused(), updateRuns: { run: { abortedBy: 'anna' } } }) as unknown as State

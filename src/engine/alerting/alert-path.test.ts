@@ -7,7 +7,7 @@ import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../tes
 const DOWN = { labels: { host: 'pve1' } }
 
 describe('an alert', () => {
-  test('is sent, and its end', async () => {
+  test('an alert and its resolution are both sent', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     expect(bench.channel('chat').received).toEqual(['firing HostDown'])
@@ -23,7 +23,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('that fires again is sent once', async () => {
+  test('an alert that is received repeatedly is sent once', async () => {
     const bench = await new AlertBench().start()
     for (let time = 0; time < 5; time += 1) {
       await bench.take(alertUpdate('HostDown'))
@@ -33,7 +33,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('that gets louder is posted again', async () => {
+  test('an alert is sent again when its severity rises', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', { severity: 'warning' }))
     await bench.take(alertUpdate('HostDown', { severity: 'critical' }))
@@ -42,7 +42,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('that was over before it could be sent is sent whole', async () => {
+  test('an alert that was resolved before it could be sent is still reported in full', async () => {
     const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     await bench.pass(10_000)
@@ -52,7 +52,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('whose end came in just before a restart is not sent as if it went on', async () => {
+  test('an alert that was resolved just before a restart is not sent as firing', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('server-error')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
@@ -64,7 +64,7 @@ describe('an alert', () => {
     await next.stop()
   })
 
-  test('whose end is all that was ever heard of it is sent whole', async () => {
+  test('an alert that is only received as resolved is reported in full', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', { status: 'resolved', startsMs: 1_000, endsMs: 61_000 }))
     expect(bench.channel('chat').taken).toMatchObject([
@@ -73,7 +73,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('that is switched off is recorded and sent to nobody', async () => {
+  test('a disabled alert is recorded but not sent', async () => {
     const bench = await new AlertBench({ policy: { disabled: ['HostDown'] } }).start()
     await bench.take(alertUpdate('HostDown'), alertUpdate('HostDown', { source: 'generic', labels: { host: 'x' } }))
     expect(bench.channel('chat').alerts).toMatchObject([{ labels: { host: 'x' } }])
@@ -82,7 +82,7 @@ describe('an alert', () => {
     await bench.stop()
   })
 
-  test('of many in one payload goes out with the others, none lost, at most 50 in a message', async () => {
+  test('all alerts of a large payload are sent, at most 50 per message', async () => {
     const bench = await new AlertBench({ policy: { groupWaitMs: 1_000 } }).start()
     const many = Array.from({ length: 234 }, (_, index) => alertUpdate('HostDown', { labels: { host: `pve${index}` } }))
     await bench.take(...many)
@@ -96,7 +96,7 @@ describe('an alert', () => {
   })
 })
 
-test('a notice is sent once and has no end', async () => {
+test('a notice is sent once and has no resolution', async () => {
   const bench = await new AlertBench().start()
   const notice = alertUpdate('CycleDone', { status: 'notice', severity: 'info' })
   await bench.take(notice, notice)
@@ -105,7 +105,7 @@ test('a notice is sent once and has no end', async () => {
   await bench.stop()
 })
 
-test('a note stands in the story of what fires about the same host, and is no message', async () => {
+test('a note is added to the timelines of firing alerts about the same host and sends no message', async () => {
   const bench = await new AlertBench().start()
   await bench.take(alertUpdate('HostDown', DOWN), alertUpdate('HostDown', { labels: { host: 'pve2' } }))
   const note = { kind: 'note' as const, host: 'pve1', code: 'cycle-begun', sentence: 'Its power is cut.', atMs: 1 }
@@ -117,7 +117,7 @@ test('a note stands in the story of what fires about the same host, and is no me
   await bench.stop()
 })
 
-describe('an alert of ours that comes back by Alertmanager', () => {
+describe('an alert that comes back through Alertmanager', () => {
   const policy = {
     channels: [channelPolicy('alertmanager', { loops: true }), channelPolicy('chat')],
     receivers: [receiverPolicy('all', { chain: [['alertmanager'], ['chat']] }), receiverPolicy('both')],
@@ -127,7 +127,7 @@ describe('an alert of ours that comes back by Alertmanager', () => {
     ],
   }
 
-  test('is no second one, and nobody is notified twice', async () => {
+  test('an alert that comes back through Alertmanager creates no second incident or notification', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('HostDown'))
     await bench.take(alertUpdate('HostDown', { source: 'alertmanager' }))
@@ -138,7 +138,7 @@ describe('an alert of ours that comes back by Alertmanager', () => {
     await bench.stop()
   })
 
-  test('does not count as delivered because Alertmanager accepted it: the next step has it', async () => {
+  test('an alert still escalates to the next step after Alertmanager has accepted it', async () => {
     const bench = await new AlertBench({
       policy: { ...policy, receivers: policy.receivers.slice(0, 1), routes: policy.routes.slice(0, 1) },
     }).start()
@@ -151,8 +151,8 @@ describe('an alert of ours that comes back by Alertmanager', () => {
   })
 })
 
-describe('who asks', () => {
-  test('is shown what there is', async () => {
+describe('queries', () => {
+  test('the alert path returns the current alerts and their details', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', DOWN), alertUpdate('Disk', { severity: 'warning' }))
     const { id } = bench.incident('HostDown')
@@ -176,14 +176,14 @@ describe('who asks', () => {
     await bench.stop()
   })
 
-  test('about a heartbeat that nobody expects is refused', async () => {
+  test('a heartbeat with an unexpected name is refused', async () => {
     const bench = await new AlertBench().start()
     expect(await bench.path.heartbeat('x', { well: true, reasons: [] })).toMatchObject({ ok: false, code: 'unknown' })
     await bench.stop()
   })
 })
 
-test('a sign of life is taken and sent to nobody', async () => {
+test('a heartbeat alert is recorded as a heartbeat and not forwarded', async () => {
   const beats: string[] = []
   const heartbeatsIn: HeartbeatsIn = {
     take: (name) => ({ ok: true, code: 'taken', sentence: name }),
@@ -200,7 +200,7 @@ test('a sign of life is taken and sent to nobody', async () => {
   await bench.stop()
 })
 
-test('what cannot be written is not acknowledged', async () => {
+test('an alert that cannot be stored is not acknowledged', async () => {
   const bench = await new AlertBench().start()
   bench.store.full = true
   expect(await bench.path.accept([alertUpdate('HostDown')])).toMatchObject({ ok: false, code: 'full' })

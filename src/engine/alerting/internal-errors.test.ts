@@ -4,7 +4,7 @@ import { refusedWith } from '../testing/alert-channel.ts'
 import { alertUpdate, MINUTE } from '../testing/alert-samples.ts'
 
 describe('an internal error', () => {
-  test('with one row of the inbox keeps no other from its way, and is reported', async () => {
+  test('an internal error in one inbox row is reported and does not block the others', async () => {
     const bench = await new AlertBench().start()
     const broken = { ...alertUpdate('Broken'), annotations: undefined as never }
     await bench.path.accept([alertUpdate('One')])
@@ -17,7 +17,7 @@ describe('an internal error', () => {
     await bench.stop()
   })
 
-  test('with one message puts it aside', async () => {
+  test('a message that causes an internal error is set aside', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('Broken'))

@@ -4,9 +4,9 @@ import { refusedWith } from '../testing/alert-channel.ts'
 import { alertUpdate, HOUR, MINUTE } from '../testing/alert-samples.ts'
 import { Inflow } from './ledger.ts'
 
-describe('a wall clock that is set', () => {
+describe('a wall clock jump', () => {
   test.each([-24 * HOUR, 24 * HOUR, 50 * 365 * 24 * HOUR])(
-    'by %i ms holds nothing back and kills nothing',
+    'a wall clock jump of %i ms neither delays nor expires any message',
     async (byMs) => {
       const clock = new BenchClock()
       const bench = await new AlertBench({ clock, policy: { groupWaitMs: 30_000, remindEveryMs: 4 * HOUR } }).start()
@@ -28,7 +28,7 @@ describe('a wall clock that is set', () => {
   )
 
   test.each([11 * HOUR, 365 * 24 * HOUR])(
-    'back by %i ms while no process ran holds nothing back for longer than it rightly may',
+    'a clock set back by %i ms while the daemon was down delays nothing beyond its limit',
     async (byMs) => {
       const clock = new BenchClock()
       clock.wallErrorMs = byMs
@@ -47,8 +47,8 @@ describe('a wall clock that is set', () => {
   )
 })
 
-describe('the inflow', () => {
-  it('is a storm where much comes at once, until a while after it', () => {
+describe('storm detection', () => {
+  it('a burst of payloads counts as a storm until shortly after it ends', () => {
     const inflow = new Inflow()
     for (let count = 0; count < 19; count += 1) inflow.note(1_000 + count)
     expect(inflow.isStorm(1_050)).toBe(false)
@@ -58,7 +58,7 @@ describe('the inflow', () => {
     expect(inflow.isStorm(1_400)).toBe(false)
   })
 
-  it('is none where it comes one by one', () => {
+  it('payloads that arrive one at a time do not count as a storm', () => {
     const inflow = new Inflow()
     for (let ms = 0; ms < 10_000; ms += 10) {
       inflow.note(ms)

@@ -8,7 +8,7 @@ const CHANNELS = [channelPolicy('chat'), channelPolicy('mail'), channelPolicy('s
 const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat'], ['mail']] })] }
 
 describe('a reload', () => {
-  test('takes what waits for a channel that is gone to the next step', async () => {
+  test('messages queued for a removed channel escalate to the next step', async () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('HostDown'))
@@ -23,7 +23,7 @@ describe('a reload', () => {
         lastError: { code: 'channel-gone', sentence: 'The channel chat is not configured any more.' },
       },
     ])
-    // Somebody may still look at them.
+    // The dead letters remain visible to operators.
     expect(bench.path.status().channels.find(({ channel }) => channel === 'chat')).toMatchObject({
       type: 'gone',
       dead: 1,
@@ -31,7 +31,7 @@ describe('a reload', () => {
     await bench.stop()
   })
 
-  test('that took the last channel of a receiver leaves dead letters, for the time when there is one again', async () => {
+  test('removing the last channel of a receiver leaves dead letters that can be sent later', async () => {
     const bench = await new AlertBench().start()
     bench.path.reconfigure({ policy: { ...bench.policy, channels: [] }, channels: [] })
     await bench.take(alertUpdate('HostDown'))
@@ -45,7 +45,7 @@ describe('a reload', () => {
     await bench.stop()
   })
 
-  test('that happened while no process ran is noticed at the start', async () => {
+  test('a channel that was removed while the daemon was down is noticed at startup', async () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('HostDown'))
@@ -60,7 +60,7 @@ describe('a reload', () => {
     await next.stop()
   })
 
-  test('ends what a channel that is gone would go on with by itself', async () => {
+  test('removing a channel withdraws the messages that it would keep repeating', async () => {
     const bench = new AlertBench({ policy: POLICY })
     const chat = bench.channel('chat')
     chat.edits = 'end'
@@ -79,7 +79,7 @@ describe('a reload', () => {
     await bench.stop()
   })
 
-  test('exchanges a channel between two messages, and tries it at once', async () => {
+  test('a reload replaces a channel between two messages and retries it at once', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('credentials-refused')
     await bench.take(alertUpdate('HostDown'))
@@ -93,7 +93,7 @@ describe('a reload', () => {
     expect(fresh.closed).toBe(true)
   })
 
-  test('closes a channel only after the message that is under way', async () => {
+  test('a reload closes a channel only after its message in flight has finished', async () => {
     const bench = await new AlertBench().start()
     let arrive: () => void = () => undefined
     bench.channel('chat').answer = () => new Promise((resolve) => (arrive = () => resolve(undefined)))
@@ -111,7 +111,7 @@ describe('a reload', () => {
     await bench.stop()
   })
 
-  test('gives what waited for a receiver that is gone to whoever has its alerts now', async () => {
+  test('events held for a removed receiver are routed to the new receiver', async () => {
     const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
     await bench.take(alertUpdate('HostDown'))
     const policy = alertPolicy({
@@ -124,7 +124,7 @@ describe('a reload', () => {
     await bench.stop()
   })
 
-  test('begins reminders for what fires already', async () => {
+  test('enabling reminders also covers alerts that already fire', async () => {
     const bench = await new AlertBench().start()
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
     bench.path.reconfigure({
@@ -141,7 +141,7 @@ describe('the first channel', () => {
   const nobody = { channels: [], receivers: [receiverPolicy('all', { chain: [] })] }
   const somebody = alertPolicy()
 
-  test('hears at once what fires already, once, and nothing of what is over', async () => {
+  test('the first channel immediately receives each firing alert once, and no resolved ones', async () => {
     const bench = await new AlertBench({ policy: nobody }).start()
     await bench.take(alertUpdate('HostDown'), alertUpdate('Disk'))
     await bench.take(alertUpdate('HostDown', { status: 'resolved' }), alertUpdate('Old', { severity: 'warning' }))
@@ -159,7 +159,7 @@ describe('the first channel', () => {
     await bench.stop()
   })
 
-  test('that was configured while no process ran hears it, too', async () => {
+  test('a first channel that was added while the daemon was down also receives the firing alerts', async () => {
     const bench = await new AlertBench({ policy: nobody }).start()
     await bench.take(...Array.from({ length: 120 }, (_, index) => alertUpdate(`Disk${index}`)))
     await bench.stop()

@@ -26,7 +26,7 @@ type SetUp = {
   readonly parts?: Partial<ClusterMonitorParts>
 }
 
-/** A monitor with the real core behind it. */
+/** Creates a monitor that feeds the real core. */
 function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, parts = {} }: SetUp = {}) {
   const clock = new ManualClock()
   const journal = new FakeJournal([])
@@ -65,7 +65,7 @@ function setUp({ spec = {}, startMissed = false, snapshot = EMPTY_SNAPSHOT, part
     () => engine.close(),
   )
   const report = (next: LabSpec) => watch.report(lab({ ...next, now: clock.now() }))
-  /** The same again and again, as long as time passes. */
+  /** Keeps reporting the given cluster state while time passes. */
   const live = async (next: LabSpec | (() => LabSpec), seconds: number) => {
     for (let passed = 0; passed < seconds; passed += 5) {
       report(typeof next === 'function' ? next() : next)
@@ -82,21 +82,21 @@ const without3 = { sees: ['pve1', 'pve2'] }
 const dead3: LabSpec = { specs: { pve1: without3, pve2: without3, pve3: { noReply: true } } }
 const stopped: LabSpec = { guests: [guest(100, 'pve2', { status: 'stopped' })], configs: { 'qemu/100': config() } }
 
-describe('what the guards are fed', () => {
-  it('is that the cluster is configured, from the start on', () => {
+describe('the input for the guards', () => {
+  it('the guards know from the start that a cluster is configured', () => {
     const noReply = { noReply: true }
     const { monitor, engine } = setUp({ spec: { specs: { pve1: noReply, pve2: noReply, pve3: noReply } } })
     monitor.start()
     expect(feedsOf(engine.state)).toMatchObject({ peers: {}, peersConfigured: ['home'] })
   })
 
-  it('is who is a member', () => {
+  it('the guards are told the members of the cluster', () => {
     const { monitor, engine } = setUp()
     monitor.start()
     expect(feedsOf(engine.state)).toMatchObject({ peers: { home: { members: ['pve1'], quorate: true } } })
   })
 
-  it('changes with the views, within a second, and not more often', async () => {
+  it('the peer view follows changes within a second, at most once per second', async () => {
     const { monitor, engine, report, clock, fed } = setUp()
     monitor.start()
     const before = fed.length
@@ -110,7 +110,7 @@ describe('what the guards are fed', () => {
     expect(fed.slice(before).filter(({ kind }) => kind === 'fed')).toHaveLength(1)
   })
 
-  it('is renewed while nothing changes, and seldom', async () => {
+  it('the peer view is refreshed occasionally while nothing changes', async () => {
     const { monitor, engine, live, fed, clock } = setUp()
     monitor.start()
     await live({}, 60)
@@ -119,7 +119,7 @@ describe('what the guards are fed', () => {
     expect(fed.filter(({ kind }) => kind === 'fed').length).toBeLessThanOrEqual(8)
   })
 
-  it('is that nobody has quorum, once the last view has grown old', async () => {
+  it('the peer view reports no quorum once the last view is stale', async () => {
     const { monitor, engine, clock } = setUp()
     monitor.start()
     expect(feedsOf(engine.state).peers.home?.quorate).toBe(true)
@@ -129,7 +129,7 @@ describe('what the guards are fed', () => {
 })
 
 describe('alerts', () => {
-  it('fire after their time, and end', async () => {
+  it('a cluster alert fires after its pending time and is resolved later', async () => {
     const { monitor, live, alerts, inbox } = setUp()
     monitor.start()
     await live(dead3, 20)
@@ -141,7 +141,7 @@ describe('alerts', () => {
     expect(inbox()).toContain('resolved PveNodeOffline')
   })
 
-  it('bear what they are about', async () => {
+  it('a cluster alert identifies its subject', async () => {
     const { monitor, live, journal } = setUp({ spec: stopped })
     monitor.start()
     await live(stopped, 200)
@@ -158,7 +158,7 @@ describe('alerts', () => {
     })
   })
 
-  it('are said once', async () => {
+  it('a cluster alert is reported to the core only once', async () => {
     const { monitor, live, fed } = setUp({ spec: stopped })
     monitor.start()
     await live(stopped, 600)
@@ -167,7 +167,7 @@ describe('alerts', () => {
     expect(fed.filter((input) => input.kind === 'observed' && !input.holds)).toHaveLength(1)
   })
 
-  it('are said once even where they are disabled', async () => {
+  it('a disabled cluster alert is also reported only once', async () => {
     const { monitor, engine, live, fed } = setUp({ spec: stopped })
     engine.reconfigure({ ...policy, disabledAlerts: ['PveGuestDown'] }, new FakeProbing(new ManualClock()))
     monitor.start()
@@ -175,11 +175,11 @@ describe('alerts', () => {
     expect(fed.filter(({ kind }) => kind === 'observed')).toHaveLength(1)
     await live({ guests: [guest(100, 'pve2')] }, 10)
     await live(stopped, 10)
-    // It ceased and began again.
+    // The condition ended and started again.
     expect(fed.filter(({ kind }) => kind === 'observed')).toHaveLength(2)
   })
 
-  it('wait through a backup without being reported', async () => {
+  it('a guest alert stays pending during a backup', async () => {
     const { monitor, live, inbox } = setUp({ spec: stopped })
     monitor.start()
     await live(stopped, 120)
@@ -188,7 +188,7 @@ describe('alerts', () => {
     expect(inbox()).toEqual([])
   })
 
-  it('end after a restart, where what they were about is gone meanwhile', async () => {
+  it('a cluster alert is resolved after a restart if its subject is gone', async () => {
     const first = setUp({ spec: stopped })
     first.monitor.start()
     await first.live(stopped, 300)
@@ -200,7 +200,7 @@ describe('alerts', () => {
     expect(second.inbox()).toEqual(['resolved PveGuestDown'])
   })
 
-  it('end where their cluster is watched no longer', async () => {
+  it('the alerts of a cluster are resolved when it is no longer monitored', async () => {
     const { monitor, live, inbox } = setUp({ spec: stopped })
     monitor.start()
     await live(stopped, 300)
@@ -209,7 +209,7 @@ describe('alerts', () => {
     expect(inbox()).toEqual(['firing PveGuestDown', 'resolved PveGuestDown'])
   })
 
-  it('say nothing of a host that is in our hands', async () => {
+  it('no cluster alert fires for a host that is down on purpose', async () => {
     const { monitor, live, inbox } = setUp({
       parts: { hostsInHands: () => ['pve3'], hostsOf: () => [{ name: 'pve3', address: 'x' }] },
     })
@@ -221,7 +221,7 @@ describe('alerts', () => {
 
 const ABORTED = { ok: false, code: 'aborted', sentence: 'Given up.' } as const
 
-describe('guests that a boot has not started', () => {
+describe('guests that did not start at boot', () => {
   const missed: LabSpec = {
     guests: [guest(101, 'pve1', { status: 'stopped' }), guest(102, 'pve1', { status: 'stopped' })],
     configs: { 'qemu/101': config({ order: 2 }), 'qemu/102': config({ order: 1, upS: 20 }) },
@@ -232,7 +232,7 @@ describe('guests that a boot has not started', () => {
     return { ...missed, specs: { pve1: { view: { own } } } }
   }
 
-  it('are started in order, each once, and reported', async () => {
+  it('missed guests are started once each, in order, and reported', async () => {
     const { monitor, live, watch, events, clock } = setUp({ startMissed: true })
     monitor.start()
     await live(booted(clock), 10)
@@ -243,7 +243,7 @@ describe('guests that a boot has not started', () => {
     expect(events.filter(({ code }) => code === 'guest-started')).toHaveLength(2)
   })
 
-  it('wait while their node is held, also if the hold begins while the guest is looked at', async () => {
+  it('a missed guest waits while its node is held, even if the hold begins during the check', async () => {
     let asked = 0
     let isReleased = false
     const holdsGuests = () => {
@@ -259,14 +259,14 @@ describe('guests that a boot has not started', () => {
     expect(watch.started).toEqual(['qemu/102', 'qemu/101'])
   })
 
-  it('are left alone unless that is configured', async () => {
+  it('missed guests are not started unless that is configured', async () => {
     const { monitor, live, watch, clock } = setUp()
     monitor.start()
     await live(booted(clock), 60)
     expect(watch.started).toEqual([])
   })
 
-  it('that cannot be started are reported, and not tried again', async () => {
+  it('a missed guest that fails to start is reported and not retried', async () => {
     const { monitor, live, watch, events, clock } = setUp({ startMissed: true })
     watch.onStart = async (id) => ({ ok: true, value: { upid: id, exitStatus: 'no such volume', ok: false } })
     monitor.start()
@@ -277,7 +277,7 @@ describe('guests that a boot has not started', () => {
     )
   })
 
-  it('are started one at a time, however long that takes', async () => {
+  it('missed guests are started one at a time, however long each takes', async () => {
     const { monitor, live, watch, clock } = setUp({ startMissed: true })
     watch.onStart = (_, signal) => {
       return new Promise((resolve) => signal?.addEventListener('abort', () => resolve(ABORTED)))
@@ -287,7 +287,7 @@ describe('guests that a boot has not started', () => {
     expect(watch.started).toEqual(['qemu/102'])
   })
 
-  it('are remembered over a reload', async () => {
+  it('start attempts for missed guests are remembered across a reload', async () => {
     const { monitor, live, watch, clock } = setUp({ startMissed: true })
     monitor.start()
     await live(booted(clock), 10)
@@ -298,7 +298,7 @@ describe('guests that a boot has not started', () => {
 })
 
 describe('the monitor', () => {
-  it('shows a model as of now', async () => {
+  it('the monitor returns an up-to-date model', async () => {
     const { monitor, clock } = setUp()
     monitor.start()
     await clock.pass(3000)
@@ -306,7 +306,7 @@ describe('the monitor', () => {
     expect(monitor.model('away')).toBeUndefined()
   })
 
-  it('leaves nothing behind', async () => {
+  it('a closed monitor feeds nothing and has no listeners left', async () => {
     const { monitor, watch, fed, clock, report } = setUp()
     monitor.start()
     await monitor.close()

@@ -19,7 +19,7 @@ function probe(name: string, addresses: string[], known: string[], verdict = 'un
   return probes.probe({ name, addresses }, known, new AbortController().signal)
 }
 
-test('a guest is pinged at its present and former addresses, but not at ours', async () => {
+test('a guest is pinged at its current and former addresses, but not at those of the watchdog', async () => {
   expect(await probe('db', ['new', 'docker', 'v6'], ['old'])).toEqual({ answered: ['new'], dead: ['old'] })
 })
 

@@ -57,8 +57,8 @@ const pass = async (clock: ManualClock, ms: number, stepMs = 2_000) => {
   for (let passed = 0; passed < ms; passed += stepMs) await clock.pass(stepMs)
 }
 
-describe('for a time', () => {
-  test('HA lets go, every LRM is waited for, and it is armed again when the time is over', async () => {
+describe('a temporary disarm', () => {
+  test('a temporary disarm waits for every LRM and arms HA again at the deadline', async () => {
     const { clock, ha, reported, open, store } = site()
     const service = open()
     let atAsking: readonly DisarmRow[] = []
@@ -77,26 +77,29 @@ describe('for a time', () => {
     expect(reported.map((each) => each.split(':')[0])).toEqual(['begun', 'disarmed', 'armed'])
   })
 
-  test.each(['its deadline', 'an order'])('during a power failure %s arms HA only afterwards', async (cause) => {
-    const { clock, ha, open, store, power } = site()
-    const service = open()
-    await service.disarm(TWO_HOURS)
-    await pass(clock, 20_000)
-    power.hasFailed = true
-    if (cause === 'an order') {
-      expect((await service.arm({ node: 'pve1', by: 'cli:anna' })).sentence).toContain(
-        'stays disarmed for the power failure',
-      )
-    } else await clock.pass(2 * HOUR)
-    await pass(clock, 120_000)
-    expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze'] })
-    power.hasFailed = false
-    await pass(clock, 60_000)
-    expect(ha).toMatchObject({ armed: 'armed', asked: ['disarm freeze', 'arm'] })
-    expect(store.load()).toEqual([])
-  })
+  test.each(['its deadline', 'an order'])(
+    'during a power failure, %s arms HA only after the failure has ended',
+    async (cause) => {
+      const { clock, ha, open, store, power } = site()
+      const service = open()
+      await service.disarm(TWO_HOURS)
+      await pass(clock, 20_000)
+      power.hasFailed = true
+      if (cause === 'an order') {
+        expect((await service.arm({ node: 'pve1', by: 'cli:anna' })).sentence).toContain(
+          'stays disarmed for the power failure',
+        )
+      } else await clock.pass(2 * HOUR)
+      await pass(clock, 120_000)
+      expect(ha).toMatchObject({ armed: 'disarmed', asked: ['disarm freeze'] })
+      power.hasFailed = false
+      await pass(clock, 60_000)
+      expect(ha).toMatchObject({ armed: 'armed', asked: ['disarm freeze', 'arm'] })
+      expect(store.load()).toEqual([])
+    },
+  )
 
-  test('it is armed sooner where that is wanted, also while it is still being disarmed', async () => {
+  test('a watchdog can be armed before its deadline, even while it is still being disarmed', async () => {
     const { clock, ha, open, store } = site()
     const service = open()
     await service.disarm(TWO_HOURS)
@@ -125,7 +128,7 @@ describe('for a time', () => {
     expect(shown()).not.toContain('is disarmed for work on pve1')
   })
 
-  test('a request whose answer was lost is made again; one that is refused turns everything back', async () => {
+  test('a disarm request is repeated if its response is lost, and rolled back if it is refused', async () => {
     const { clock, ha, open, store, reported } = site()
     const service = open()
     ha.fails = [{ ok: false, code: 'timeout', sentence: 'pve1 gave no whole answer.' }]
@@ -142,7 +145,7 @@ describe('for a time', () => {
     expect(ha.armed).toBe('armed')
   })
 
-  test('a time that is over before every LRM has let go is reported: work was never to begin', async () => {
+  test('a disarm that expires before every LRM has released its watchdog is reported', async () => {
     const { clock, ha, reported, open } = site()
     ha.stuck = true
     await open().disarm({ ...TWO_HOURS, forMs: 300_000 })
@@ -152,7 +155,7 @@ describe('for a time', () => {
     expect(ha.armed).toBe('armed')
   })
 
-  test('an LRM that still holds without a service is waited for, or, where nothing can hasten it, reported', async () => {
+  test('an LRM that holds its watchdog without a service is waited for, or reported if waiting cannot help', async () => {
     const { clock, ha, reported, open } = site()
     ha.services = []
     ha.armed = 'standby'
@@ -169,7 +172,7 @@ describe('for a time', () => {
     })
   })
 
-  test('another node keeps HA disarmed beyond the time of the first', async () => {
+  test('a second disarmed node keeps HA disarmed past the deadline of the first', async () => {
     const { clock, ha, open } = site()
     const service = open()
     await service.disarm(TWO_HOURS)
@@ -182,7 +185,7 @@ describe('for a time', () => {
     expect(ha.armed).toBe('armed')
   })
 
-  test('HA that a person has disarmed stays disarmed past the deadline, until a person orders it armed', async () => {
+  test('HA that was disarmed by hand stays disarmed past the deadline, until an operator arms it', async () => {
     const { clock, ha, open, store, reported } = site()
     Object.assign(ha, { armed: 'disarmed', holding: [] })
     const service = open()
@@ -207,7 +210,7 @@ describe('for a time', () => {
     expect(await service.disarm({ ...TWO_HOURS, node: 'pve2' })).toMatchObject({ ok: false, code: 'ha-transition' })
   })
 
-  test('arming that fails is tried on and on, and reported as late', async () => {
+  test('failed arming is retried indefinitely and reported as late', async () => {
     const { clock, ha, late, open } = site()
     const service = open()
     await service.disarm({ ...TWO_HOURS, forMs: 60_000 })
@@ -221,7 +224,7 @@ describe('for a time', () => {
   })
 })
 
-describe('it refuses', () => {
+describe('refusals', () => {
   test.each([
     [
       'ha-transition',
@@ -241,14 +244,14 @@ describe('it refuses', () => {
         ha.armed = 'unknown'
       },
     ],
-  ] as const)('%s', async (code, change) => {
+  ] as const)('a disarm is refused: %s', async (code, change) => {
     const { ha, open, store } = site()
     change(ha)
     expect(await open().disarm(TWO_HOURS)).toMatchObject({ ok: false, code })
     expect([ha.asked, store.load()]).toEqual([[], []])
   })
 
-  test('a node that nobody knows, one that is not reached, one whose loss costs quorum, and what cannot be kept', async () => {
+  test('a disarm is refused for an unknown or unreachable node, a risk to quorum, or an unwritable store', async () => {
     const { ha, open, kept, shell } = site()
     const service = open()
     expect(await service.disarm({ ...TWO_HOURS, node: 'pve9' })).toMatchObject({ code: 'no-such-node' })
@@ -261,7 +264,7 @@ describe('it refuses', () => {
     expect([ha.asked, shell.acts]).toEqual([[], []])
   })
 
-  test('nothing where there is nothing to disarm, which is no failure', async () => {
+  test('a disarm succeeds without action if there is nothing to disarm', async () => {
     const { ha, open } = site()
     ha.armed = 'standby'
     ha.services = []
@@ -271,8 +274,8 @@ describe('it refuses', () => {
   })
 })
 
-describe('for good', () => {
-  test('HA first, then the mux is masked, stopped and its device gone; arming brings it all back', async () => {
+describe('a permanent disarm', () => {
+  test('a permanent disarm releases HA, masks and stops watchdog-mux and removes its device, and arming restores all of it', async () => {
     const { clock, ha, shell, open } = site()
     shell.more = () => ({ marker: ha.holding.includes('pve1') })
     const service = open()
@@ -288,7 +291,7 @@ describe('for good', () => {
     expect(service.rows()).toEqual([])
   })
 
-  test('a client that stays keeps the mux running, and in the end everything is as before', async () => {
+  test('a permanent disarm is rolled back if a client keeps watchdog-mux running', async () => {
     const { clock, ha, shell, open } = site()
     shell.more = () => ({ marker: true })
     const service = open()
@@ -301,7 +304,7 @@ describe('for good', () => {
     expect(service.rows()).toEqual([])
   })
 
-  test('a node that refuses in the last moment is asked again later, and never forced', async () => {
+  test('a command that the node refuses is retried later and never forced', async () => {
     const { clock, shell, open } = site()
     shell.refuses = 'stop-mux'
     const service = open()
@@ -315,7 +318,10 @@ describe('for good', () => {
 })
 
 describe('a crash', () => {
-  /** A process that is killed right after so many writes: nothing more of it reaches the disk or the cluster. */
+  /**
+   * Simulates a process that is killed after a given number of writes, so that nothing more reaches the disk or the
+   * cluster.
+   */
   function mortal({ clock, ha, kept, store, shell }: ReturnType<typeof site>, writes: number) {
     let left = writes
     const write = (does: () => boolean) => {
@@ -341,7 +347,7 @@ describe('a crash', () => {
     return service
   }
 
-  test('after any write leaves nothing disarmed for longer than was wanted', async () => {
+  test('a crash after any write leaves nothing disarmed longer than requested', async () => {
     const runs = fc.tuple(fc.integer({ min: 1, max: 6 }), fc.integer({ min: 0, max: 3 * HOUR }))
     await fc.assert(
       fc.asyncProperty(runs, async ([writes, awayMs]) => {
@@ -361,7 +367,7 @@ describe('a crash', () => {
   })
 })
 
-test('a status reports the facts, the risk, and what is under way', async () => {
+test('the status of a node reports its facts, its risk and the operation in progress', async () => {
   const { ha, open } = site()
   ha.lines = ["Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"]
   const status = await open().status({ node: 'pve1' })

@@ -6,7 +6,7 @@ import { ManualClock } from '../testing/manual-clock.ts'
 import type { PairParts } from './parts.ts'
 import { Term } from './term.ts'
 
-/** Returns a term whose transactions wait until the test answers them. */
+/** Returns a term whose transactions wait until the test completes them. */
 function openTerm() {
   const clock = new ManualClock()
   const writes: SharedWrite[] = []
@@ -53,7 +53,7 @@ test('a row that changes while it is being copied is copied again', async () => 
   expect(writes.map(({ put }) => new Map(put).get('rows/1'))).toEqual(['1', '2'])
 })
 
-test('a term ends when a successor has written, and then asks etcd nothing more', async () => {
+test('a term ends once a successor has written, and sends no more requests to etcd', async () => {
   const { term, writes, answer, onLost } = openTerm()
   const permit = term.permit()
   const head = new Map(writes[0]?.put).get(HEAD) ?? ''

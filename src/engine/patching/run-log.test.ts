@@ -10,7 +10,7 @@ function bench() {
   return { fed, parts, log: new RunLog(parts) }
 }
 
-test('a run that stops reporting is given up with one summary, also after a restart', async () => {
+test('a run that stops reporting times out with one summary, even after a restart', async () => {
   const { fed, parts, log } = bench()
   log.report({ run: 'a', guests: [{ name: 'web', state: 'running', wayBack: 'Run this.' }] })
   await parts.clock.pass(MAX_QUIET_MS - 1)

@@ -9,8 +9,8 @@ beforeEach(() => {
 })
 afterEach(() => bench.stop())
 
-describe('a node that lives', () => {
-  it('counts down to its fence, once, and says when nothing came of it', async () => {
+describe('a running node', () => {
+  it('imminent fencing is reported once, and cleared if no reset follows', async () => {
     bench.pve1.haActive = true
     bench.watching()
     await bench.pass(2 * MINUTE)
@@ -22,7 +22,7 @@ describe('a node that lives', () => {
     expect(bench.said.at(-1)).toBe('fence pve1 false: pve1: its watchdog did not reset it.')
   })
 
-  it('is not alarmed of where its LRM holds no watchdog, or only the manager lost its lock', async () => {
+  it('no fencing warning is raised if the LRM holds no watchdog or only the manager lost its lock', async () => {
     bench.watching()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('pve-ha-lrm[144]', "lost lock 'ha_agent_pve1_lock - can't get cfs lock")
@@ -33,7 +33,7 @@ describe('a node that lives', () => {
     expect(bench.said.filter((line) => line.includes('true'))).toEqual([])
   })
 
-  it('goes on counting down when HA speaks again after its watchdog was given up', async () => {
+  it('the fencing warning stays if HA logs again after its watchdog has expired', async () => {
     bench.pve1.haActive = true
     bench.watching()
     await bench.pass(2 * MINUTE)
@@ -47,14 +47,14 @@ describe('a node that lives', () => {
     ])
   })
 
-  it('is not alarmed of by what its journal said before we looked', async () => {
+  it('old journal lines raise no fencing warning', async () => {
     bench.pve1.say('watchdog-mux[134]', 'client (PID 144) watchdog is about to expire')
     bench.watching()
     await bench.pass(2 * MINUTE)
     expect(bench.said.filter((line) => line.includes('true'))).toEqual([])
   })
 
-  it('reports that it is being stopped, once', async () => {
+  it('a clean shutdown of a node is reported once', async () => {
     bench.watching()
     await bench.pass(2 * MINUTE)
     bench.pve1.say('systemd-logind[61]', 'System is rebooting.')
@@ -66,7 +66,7 @@ describe('a node that lives', () => {
   })
 })
 
-describe('a goodbye that its peers heard', () => {
+describe('a clean departure that peers observed', () => {
   const formed = (words: string) => `  [TOTEM ] A new membership (1.15) was formed. Members ${words}`
   const listening = () =>
     bench.watching({
@@ -78,7 +78,7 @@ describe('a goodbye that its peers heard', () => {
       },
     })
 
-  it('is a clean stop, until it is a member again', async () => {
+  it('a departure that peers observed counts as a clean stop until the node rejoins', async () => {
     listening()
     await bench.pass(2 * MINUTE)
     bench.cluster.away.add('pve1')
@@ -92,7 +92,7 @@ describe('a goodbye that its peers heard', () => {
     expect(bench.rebooted).toEqual([])
   })
 
-  it('is none where it was not heard, where it is back at once, and where its own journal has reported', async () => {
+  it('no clean stop is inferred if peers saw no departure, the node rejoins at once, or its journal reported the stop', async () => {
     listening()
     await bench.pass(2 * MINUTE)
     bench.pve2.say('corosync[70]', formed('left: 1'))
@@ -109,7 +109,7 @@ describe('a goodbye that its peers heard', () => {
     expect(bench.said).toEqual(['stop pve1 rebooting'])
   })
 
-  it('counts only where its end is listened to', async () => {
+  it('a departure only counts as a clean stop if there is a listener for the rejoin', async () => {
     bench.watching()
     await bench.pass(2 * MINUTE)
     bench.pve2.say('corosync[70]', formed('left: 1'))
@@ -118,8 +118,8 @@ describe('a goodbye that its peers heard', () => {
   })
 })
 
-describe('a question', () => {
-  it('about a node that was never seen to reboot is answered by looking into it, and says nothing', async () => {
+describe('a query', () => {
+  it('querying a node without a known reboot analyzes its last boot and reports no event', async () => {
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
     await bench.clock.pass(MINUTE)
     bench.pve1.boot()
@@ -132,7 +132,7 @@ describe('a question', () => {
     expect(await watch.reboots('pve1')).toMatchObject({ ok: true, reboots: [{ boot: -1 }] })
   })
 
-  it('about nobody, or about several, is answered with names', async () => {
+  it('querying an unknown or ambiguous node returns the valid names', async () => {
     const watch = bench.watching()
     expect(await watch.reboots('pve1')).toMatchObject({ ok: false, sentence: expect.stringContaining('has been seen') })
     bench.cluster.poll()

@@ -10,7 +10,7 @@ beforeEach(() => {
 afterEach(() => bench.stop())
 
 describe('the journal', () => {
-  it('that may not be read leaves what else is known, and is asked for seldom', async () => {
+  it('without permission for the journal, other evidence is used and the journal is rarely retried', async () => {
     bench.watching()
     bench.pve1.refusal = { ok: false, code: 'forbidden', sentence: 'The token lacks Sys.Syslog.' }
     await bench.pass(30 * MINUTE)
@@ -21,7 +21,7 @@ describe('the journal', () => {
     expect(bench.rebooted[0]?.severity).toBe('warning')
   })
 
-  it('is not asked for where that is not wanted', async () => {
+  it('the journal is not requested if that is disabled', async () => {
     bench.watching({}, false)
     await bench.pass(5 * MINUTE)
     await bench.cut(bench.pve1, 3 * MINUTE)
@@ -29,7 +29,7 @@ describe('the journal', () => {
     expect(bench.causes()).toEqual(['pve1 cannot-tell (possible)'])
   })
 
-  it('that is huge costs no more than its bounds, and its end is still found', async () => {
+  it('a huge journal is read within the limits, and its end is still found', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     for (let each = 0; each < 20_000; each += 1) bench.pve1.say('app[9]', `line ${each} ${'x'.repeat(200)}`)
@@ -41,7 +41,7 @@ describe('the journal', () => {
     expect(kept.length).toBeLessThanOrEqual(2_000)
   })
 
-  it('that is not kept over a reboot gives what we have kept', async () => {
+  it('the local copy is used if the journal does not survive a reboot', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.haActive = true
@@ -59,7 +59,7 @@ describe('the journal', () => {
   it.each([
     ['without borders', (node: FakeNode) => Object.assign(node, { drawsBorders: false })],
     ['by a clock that is an hour ahead', (node: FakeNode) => Object.assign(node, { errorMs: HOUR })],
-  ])('%s is read all the same', async (_, change) => {
+  ])('a journal %s is still read', async (_, change) => {
     change(bench.pve1)
     bench.watching()
     await bench.pass(5 * MINUTE)
@@ -68,7 +68,7 @@ describe('the journal', () => {
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
-  it('by a clock that was wrong at the start is read from where we were', async () => {
+  it('the journal is read from the cursor if the clock of the node was wrong at boot', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
@@ -78,13 +78,13 @@ describe('the journal', () => {
     bench.pve1.boot()
     bench.pve1.errorMs = 0
     await bench.pass(20_000)
-    // Set right by now, and the view reports that time.
+    // The clock has been corrected by now, and the view reports the corrected time.
     bench.cluster.away.delete('pve1')
     await bench.pass(20_000)
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
-  it('says nothing of lines that somebody smuggles in', async () => {
+  it('forged journal lines are not used as evidence', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('app[9]', 'x\nNov 20 19:30:00 pve1 kernel: Kernel panic - not syncing: y\n-- Reboot --')
@@ -93,7 +93,7 @@ describe('the journal', () => {
     expect(bench.causes()).toEqual(['pve1 abrupt-undetermined (possible)'])
   })
 
-  it('of a boot between that is not in it is not taken for the end', async () => {
+  it('an older boot is not mistaken for one that is missing from the journal', async () => {
     const forgetful = new MemoryTails()
     forgetful.add = () => undefined
     bench.watching({ tails: forgetful })
@@ -102,7 +102,7 @@ describe('the journal', () => {
     await bench.pass(20_000)
     const [first] = bench.pve1.boots
     await bench.pass(5 * HOUR)
-    // What was written since is gone.
+    // The lines that were written since then are lost.
     bench.pve1.boots.splice(0, 1, { ...first!, lines: (first?.lines ?? []).slice(0, 32) })
     await bench.cut(bench.pve1, MINUTE)
     expect(bench.causes()).toEqual(['pve1 cannot-tell (possible)'])

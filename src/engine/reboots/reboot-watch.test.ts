@@ -11,7 +11,7 @@ afterEach(() => bench.stop())
 const QUORUM = '  [QUORUM] This node is within the non-primary component and will NOT provide any services.'
 
 describe('a reboot', () => {
-  it('is noticed, explained, reported once, and known from then on', async () => {
+  it('a reboot is detected, explained, reported once and remembered', async () => {
     const watch = bench.watching()
     await bench.pass(5 * MINUTE)
     expect(bench.rebooted).toEqual([])
@@ -34,7 +34,7 @@ describe('a reboot', () => {
     })
   })
 
-  it('leaves its last lines with us, which its disk never got', async () => {
+  it('the last lines before a reboot are kept even if they never reached the disk of the node', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.haActive = true
@@ -52,7 +52,7 @@ describe('a reboot', () => {
     expect(expiry?.source).toBe('copy')
   })
 
-  it('of an older watchdog-mux is a fence by quorum lost and HA active, as the view reported it', async () => {
+  it('with an older watchdog-mux, a reboot after quorum loss with active HA is classified as fencing', async () => {
     bench.watching()
     bench.pve1.haActive = true
     await bench.pass(5 * MINUTE)
@@ -62,7 +62,7 @@ describe('a reboot', () => {
     expect(bench.causes()).toEqual(['pve1 quorum-loss-fence (probable)'])
   })
 
-  it('without a boot id is noticed by its uptime, and its id that comes later is no other one', async () => {
+  it('a reboot is detected by uptime without a boot ID, and a late ID does not count as another reboot', async () => {
     bench.watching()
     bench.pve1.reportsBootId = false
     await bench.pass(5 * MINUTE)
@@ -73,20 +73,20 @@ describe('a reboot', () => {
     expect(bench.rebooted).toHaveLength(1)
   })
 
-  it('is noticed by its id where its uptime says nothing', async () => {
+  it('a reboot is detected by its boot ID if the uptime does not reveal it', async () => {
     bench.watching()
     await bench.pass(MINUTE)
     const { startMs } = bench.pve1.present
     bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
     bench.pve1.say('systemd-journald[52]', 'Journal stopped')
     bench.pve1.boot()
-    // As after a kexec, or with an uptime of another time.
+    // This happens after a kexec, or if the uptime was read at another time.
     Object.assign(bench.pve1.present, { startMs: startMs - 10 * MINUTE })
     await bench.pass(20_000)
     expect(bench.rebooted).toHaveLength(1)
   })
 
-  it('of a node that is back after 20 minutes is still explained', async () => {
+  it('a reboot is still explained if the node returns after 20 minutes', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
@@ -94,7 +94,7 @@ describe('a reboot', () => {
     expect(bench.causes()).toEqual(['pve1 panic (certain)'])
   })
 
-  it('is reported for each of two in a row, and the one in between is no secret', async () => {
+  it('two consecutive reboots are both reported', async () => {
     const watch = bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'Kernel panic - not syncing: Fatal exception')
@@ -122,7 +122,7 @@ describe('a reboot', () => {
     })
   })
 
-  it('during another one that is being looked into is reported as well', async () => {
+  it('a reboot during the analysis of another one is also reported', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     const refusal = { ok: false, code: 'server-error', sentence: 'Not yet.' } as const
@@ -137,7 +137,7 @@ describe('a reboot', () => {
     expect(bench.causes()).toEqual(['pve1 abrupt-undetermined (possible)', 'pve1 hard-reset (certain)'])
   })
 
-  it('that we made ourselves is reported as ours, with what came before', async () => {
+  it('a reboot that the watchdog caused is attributed to it, with the preceding events', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('kernel', 'INFO: task kworker/0:1:12 blocked for more than 122 seconds.')
@@ -153,7 +153,7 @@ describe('a reboot', () => {
     expect(bench.rebooted[0]).toMatchObject({ severity: 'info', verdict: { cause: 'own-cycle', before: 'host-stall' } })
   })
 
-  it('is narrowed by who died with it', async () => {
+  it('the cause of a reboot is narrowed down by which hosts failed with it', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.die()
@@ -165,7 +165,7 @@ describe('a reboot', () => {
     expect(bench.rebooted[0]?.verdict).toMatchObject({ cause: 'power-loss', confidence: 'probable' })
   })
 
-  it('is explained by the last words that netconsole heard, and only by those of these minutes', async () => {
+  it('a reboot is explained only by netconsole lines from its own time window', async () => {
     bench.watching()
     bench.tails.addKernelLine('pve1', {
       atMs: bench.clock.now().wallMs,
@@ -184,7 +184,7 @@ describe('a reboot', () => {
     expect(bench.causes()).toEqual(['pve1 watchdog-reset (certain)'])
   })
 
-  it('is reported by its peers to have had HA active', async () => {
+  it('the journals of the peers show that HA was active on a rebooted node', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.die()
@@ -195,7 +195,7 @@ describe('a reboot', () => {
     expect(bench.rebooted[0]?.verdict.lines.map(({ source }) => source)).toContain('peers')
   })
 
-  it('into another kernel is an update, as the API reports both', async () => {
+  it('a reboot into another kernel is classified as an update', async () => {
     bench.watching()
     await bench.pass(5 * MINUTE)
     bench.pve1.say('systemd[1]', 'Reached target reboot.target - System Reboot.')
@@ -207,7 +207,7 @@ describe('a reboot', () => {
 })
 
 describe('a restart of the watchdog', () => {
-  it('misses no reboot, and reports none twice', async () => {
+  it('a restart of the watchdog neither misses nor repeats a reboot', async () => {
     const first = bench.watching()
     await bench.pass(5 * MINUTE)
     await first.stop()
@@ -222,7 +222,7 @@ describe('a restart of the watchdog', () => {
     expect(bench.rebooted).toHaveLength(1)
   })
 
-  it('says what an earlier process judged last, once after a start', async () => {
+  it('the last reboot that a previous process recorded is announced once after startup', async () => {
     const first = bench.watching()
     await bench.pass(MINUTE)
     await bench.cut(bench.pve1, MINUTE)

@@ -53,19 +53,19 @@ function setUp() {
   return { asked, look: () => lookout.look(wanted, new AbortController().signal) }
 }
 
-test('a look at all hosts lists the guests once before their prechecks, and once after', async () => {
+test('observing all hosts lists the guests once before their prechecks and once after', async () => {
   const { asked, look } = setUp()
   expect(Object.keys((await look()).hosts.pve1?.mobility ?? {})).toEqual(['qemu/100'])
   expect(asked.filter((section) => section === 'resources')).toHaveLength(2)
 })
 
-test('only its own answer confirms the storage of a node', async () => {
+test('only the response of the node itself confirms its storage', async () => {
   const { sites } = await setUp().look()
   const confirmed = sites.home?.nodes.map(({ storages }) => storages.map((each) => each.confirmed === true))
   expect(confirmed).toEqual([[true], [], [false]])
 })
 
-test('the log of a migration that HA has tried in vain is read once', async () => {
+test('the log of a failed HA migration is read only once', async () => {
   const { asked, look } = setUp()
   await look()
   expect((await look()).sites.home?.guests[0]?.lastFailure).toBe('migration aborted, because of the log')

@@ -15,7 +15,7 @@ async function rehearsed(site: PowerNight): Promise<readonly RehearsedPart[]> {
   return rehearse({ clock, state: () => site.state, ups: () => undefined, watches: none, shells: none, refresh })
 }
 
-/** What is said of the way back of each host; `wakeable`: whether Proxmox has its hardware address. */
+/** Returns the rehearsal results for starting each host. `wakeable` says whether Proxmox knows the MAC address. */
 async function waysBack(fed: Readonly<Record<string, Partial<FedHost>>>, wakeable?: boolean): Promise<string[]> {
   const site = night({ fed })
   const main = site.state.powerSites.main as PowerSite
@@ -29,7 +29,7 @@ async function waysBack(fed: Readonly<Record<string, Partial<FedHost>>>, wakeabl
 
 const wake = { startBy: ['firmware', 'wake'] } as const
 
-test('a rehearsal promises no waking where no node will be living, or none has an address to do it by', async () => {
+test('a rehearsal does not promise waking if no node will be running or no MAC address is known', async () => {
   expect(await waysBack({ pve1: wake }, true)).toEqual([
     expect.stringMatching(/^pve1 failed: pve1 would not be woken: no other node of its cluster would be running/),
   ])
@@ -38,7 +38,7 @@ test('a rehearsal promises no waking where no node will be living, or none has a
   ])
 })
 
-test('a rehearsal says who wakes a host, and what is not known of that', async () => {
+test('a rehearsal reports how a host is woken and what remains unverified', async () => {
   expect(await waysBack({ pve1: { ...wake, mac: MAC }, pve2: wake }, true)).toEqual([
     `pve1 ok: It is woken by a magic packet from the watchdog to ${MAC}; only a real shutdown can prove that this works.`,
     'pve2 ok: It is woken by a running node of its cluster; only a real shutdown can prove that this works.',
@@ -48,7 +48,7 @@ test('a rehearsal says who wakes a host, and what is not known of that', async (
   ])
 })
 
-test('a UPS that would carry nothing through a power failure fails its part', async () => {
+test('a rehearsal fails for a UPS that would not supply power during a failure', async () => {
   const site = night()
   const reading = { ups: 'rack', at: site.now(), hearing: 'heard', connection: 1, status: ['BYPASS'] } as const
   site.deliver({ kind: 'ups-read', readings: [reading] })

@@ -3,34 +3,34 @@ import { describe, expect, test } from 'vitest'
 import { planFping } from './fping-plan.ts'
 
 describe('the pace of a round', () => {
-  test('a few hosts: unhurried', () => {
+  test('a few hosts are pinged at the slowest rate', () => {
     expect(planFping(5, 3000, [2, 2], 30_000)).toEqual({ intervalMs: 10, tryMs: 1500, tries: 2, capacity: 5 })
   })
 
-  test('ten thousand in thirty seconds: one a millisecond, two tries each', () => {
+  test('ten thousand hosts in thirty seconds get one packet per millisecond and two attempts each', () => {
     expect(planFping(10_001, 3000, [2, 2], 29_900)).toEqual({ intervalMs: 1, tryMs: 1500, tries: 2, capacity: 10_001 })
   })
 
-  test('tight: faster first, then with fewer tries', () => {
+  test('a tight plan first raises the rate and then drops attempts', () => {
     expect(planFping(20_000, 3000, [2, 3], 29_900)).toMatchObject({ tries: 3, capacity: 20_000 })
     expect(planFping(30_000, 3000, [2, 3], 29_900)).toMatchObject({ tries: 2, tryMs: 1500, capacity: 30_000 })
   })
 
-  test('too many: as many as fit', () => {
+  test('a plan for too many hosts covers as many as fit', () => {
     expect(planFping(200_000, 3000, [2, 2], 29_900)?.capacity).toBeLessThan(40_000)
   })
 
-  test('a deadline hardly longer than the timeout: a little less wait, both tries', () => {
+  test('a deadline just above the timeout shortens the wait and keeps both attempts', () => {
     const plan = planFping(3, 3000, [2, 2], 3000)
     expect(plan).toMatchObject({ tries: 2, capacity: 3 })
     expect(plan?.tryMs).toBeGreaterThan(1100)
   })
 
-  test('a deadline of less than half the timeout: not at all', () => {
+  test('there is no plan for a deadline below half the timeout', () => {
     expect(planFping(3, 3000, [2, 2], 1500)).toBeUndefined()
   })
 
-  test('always ends within its budget, though none replies, and never waits less than half', () => {
+  test('a plan always fits its budget without replies, and waits at least half the timeout', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 100_000 }),

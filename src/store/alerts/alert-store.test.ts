@@ -29,8 +29,8 @@ const reopen = () => {
   store = openOrFail(directory)
 }
 
-describe('what comes in', () => {
-  test('is in the inbox as it was, in order, also after a restart', async () => {
+describe('accepting alerts', () => {
+  test('accepted alerts are in the inbox unchanged and in order, even after a restart', async () => {
     const full = alertUpdate('Full', {
       source: 'generic',
       status: 'resolved',
@@ -59,7 +59,7 @@ describe('what comes in', () => {
     expect(inbox().map(({ id }) => id)).toEqual([3])
   })
 
-  test('nothing at all is accepted without a row', async () => {
+  test('an empty batch is accepted without creating a row', async () => {
     expect(await store.alerts.accept([], 1)).toEqual({ ok: true })
     expect(store.alerts.inboxSize()).toBe(0)
   })
@@ -75,7 +75,7 @@ describe('what comes in', () => {
     ['nested without an end', { ...alertUpdate(), extra: nested(100_000) }],
     ['a kind of its own', { kind: 'greeting' }],
     ['nothing', null],
-  ])('what could not be read back is refused, and its neighbours are not: %s', async (_, bad) => {
+  ])('an invalid batch is refused without affecting others: %s', async (_, bad) => {
     const outcomes = Promise.all([
       store.alerts.accept([alertUpdate('before')], 1),
       store.alerts.accept([alertUpdate(), bad as Incoming], 1),
@@ -88,13 +88,13 @@ describe('what comes in', () => {
     expect(inbox()).toHaveLength(2)
   })
 
-  test('a time of receipt that is none is refused', async () => {
+  test('a batch with an invalid time of receipt is refused', async () => {
     expect(await store.alerts.accept([note], Number.NaN)).toMatchObject({ ok: false, code: 'invalid' })
   })
 })
 
 describe('group commit', () => {
-  test('callers of one turn share a transaction, those of the next have their own', async () => {
+  test('calls in the same event loop turn share a transaction, and later calls get their own', async () => {
     const { database, alerts } = alertsInMemory()
     let transactions = 0
     const exec = database.exec.bind(database)
@@ -114,7 +114,7 @@ describe('group commit', () => {
     ])
   })
 
-  test('one that fails answers each of its callers, and nothing of it is written', async () => {
+  test('a failed group commit writes nothing and returns the failure to every caller', async () => {
     const { database, alerts } = alertsInMemory()
     database.exec(`create trigger trouble before insert on inbox when new.received_ms = 5
       begin select raise(abort, 'the disk said no'); end`)
@@ -127,7 +127,7 @@ describe('group commit', () => {
     expect(alerts.inboxSize()).toBe(1)
   })
 
-  test('too many that wait are refused at once, and the others are written', async () => {
+  test('calls beyond the queue limit are refused at once, and the others are written', async () => {
     const { alerts } = alertsInMemory()
     const waiting = Array.from({ length: 10_000 }, () => alerts.accept([note], 1))
     expect(await alerts.accept([note], 1)).toMatchObject({ ok: false, code: 'busy' })
@@ -136,7 +136,7 @@ describe('group commit', () => {
     expect(await alerts.accept([note], 1)).toEqual({ ok: true })
   })
 
-  test('as are those whose content is too much to keep waiting', async () => {
+  test('calls beyond the size limit of the queue are refused', async () => {
     const { alerts } = alertsInMemory()
     const large = alertUpdate('Large', { annotations: { summary: 'x'.repeat(15_000_000) } })
     const outcomes = await Promise.all(Array.from({ length: 6 }, () => alerts.accept([large], 1)))
@@ -145,14 +145,14 @@ describe('group commit', () => {
     expect(alerts.inboxSize()).toBe(4)
   })
 
-  test('a commit of the engine goes before those that wait', async () => {
+  test('a commit of the engine goes ahead of queued inbox rows', async () => {
     const waiting = Array.from({ length: 3 }, (_, index) => store.alerts.accept([alertUpdate()], 100 + index))
     expect(store.commit([], [], [note])).toEqual({ ok: true })
     await Promise.all(waiting)
     expect(inbox().map(({ incoming }) => incoming[0]?.kind)).toEqual(['note', 'alert', 'alert', 'alert'])
   })
 
-  test('a large group is written in parts, between which the engine has its turn', async () => {
+  test('a large group is written in parts, so that the engine can commit in between', async () => {
     const waiting = Array.from({ length: 2_500 }, () => store.alerts.accept([alertUpdate()], 1))
     await turn()
     const before = store.alerts.inboxSize()
@@ -164,7 +164,7 @@ describe('group commit', () => {
     expect(store.alerts.inboxSize()).toBe(2_501)
   })
 
-  test('what waits when the store is closed is written before', async () => {
+  test('queued rows are written before the store closes', async () => {
     const waiting = store.alerts.accept([alertUpdate()], 1)
     reopen()
     expect(await waiting).toEqual({ ok: true })
@@ -173,7 +173,7 @@ describe('group commit', () => {
 })
 
 describe('the commit of a decision', () => {
-  test('takes alerts along in its transaction, all in one row', () => {
+  test('the alerts of a decision are written as one row in its transaction', () => {
     const together = [alertUpdate('HostDown', { source: 'own' }), note]
     expect(store.commit([putHost('pve1')], [sampleEvent('down')], together)).toEqual({ ok: true })
     expect(store.commit([], [], [note])).toEqual({ ok: true })
@@ -184,7 +184,7 @@ describe('the commit of a decision', () => {
     ])
   })
 
-  test('is refused whole where one of them is not its shape, or a row is not', () => {
+  test('a commit is refused entirely if an alert or a row is malformed', () => {
     const bad = alertUpdate('x', { startsMs: Number.NaN })
     expect(store.commit([putHost('pve1')], [sampleEvent('x')], [bad])).toMatchObject({ ok: false, code: 'invalid' })
     const event = sampleEvent('x', { at: { ...atOf(0), wallMs: Number.NaN } })
@@ -195,7 +195,7 @@ describe('the commit of a decision', () => {
 })
 
 describe('a transaction', () => {
-  test('is all or nothing: what the work throws is thrown on', () => {
+  test('a transaction is rolled back and the error rethrown if its callback throws', () => {
     expect(() =>
       store.alerts.transact((rows) => {
         rows.insertIncident(incident('f1'))
@@ -206,7 +206,7 @@ describe('a transaction', () => {
     expect(within(store.alerts, (rows) => rows.insertIncident(incident('f1')).id)).toBe(1)
   })
 
-  test('what SQLite refuses is answered, and nothing of it is written', () => {
+  test('a transaction that SQLite rejects returns a failure and writes nothing', () => {
     const outcome = store.alerts.transact((rows) => {
       rows.insertIncident(incident('f1'))
       rows.insertIncident(incident('f1'))
@@ -215,7 +215,7 @@ describe('a transaction', () => {
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
   })
 
-  test('rows are of no use outside of it', () => {
+  test('the row accessors cannot be used outside their transaction', () => {
     let escaped: AlertRows | undefined
     within(store.alerts, (rows) => {
       escaped = rows
@@ -224,7 +224,7 @@ describe('a transaction', () => {
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
   })
 
-  test('none begins within another, and neither harms the other', () => {
+  test('a nested transaction is refused without harming the outer one', () => {
     expect(() =>
       store.alerts.transact((rows) => {
         rows.insertIncident(incident('f1'))
@@ -240,7 +240,7 @@ describe('a transaction', () => {
     expect(store.load().hosts).toEqual({})
   })
 
-  test('none waits for anything', () => {
+  test('a transaction cannot be asynchronous', () => {
     const work = async (rows: AlertRows) => void rows.insertIncident(incident('f1'))
     expect(() => store.alerts.transact(work)).toThrow('cannot wait')
     expect(store.alerts.listIncidents({ limit: 10 })).toEqual([])
@@ -248,7 +248,7 @@ describe('a transaction', () => {
 })
 
 describe('a state that cannot be written', () => {
-  test('after close everything answers, and nothing is written', async () => {
+  test('after close, every alert store method returns and nothing is written', async () => {
     await store.alerts.accept([note], 1)
     store.close()
     let ran = false
@@ -264,7 +264,7 @@ describe('a state that cannot be written', () => {
     expect(store.alerts.inboxSize()).toBe(0)
   })
 
-  test('a file that was removed while in use takes nothing that is called written', async () => {
+  test('writes fail if the file was removed while in use', async () => {
     within(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     unlinkSync(join(directory, 'state.sqlite'))
     const removed = { ok: false, code: 'io', sentence: expect.stringContaining('was removed or replaced') }
@@ -274,7 +274,7 @@ describe('a state that cannot be written', () => {
     expect(store.alerts.listIncidents({ limit: 5 })).toHaveLength(1)
   })
 
-  test('the stand-in for a state that cannot be opened says why', async () => {
+  test('the fallback for a state that cannot be opened reports the reason', async () => {
     const why = failure('full', 'The disk is full.')
     const { alerts, commit } = unavailableStore('nowhere', why)
     expect(await alerts.accept([note], 1)).toBe(why)
@@ -289,8 +289,8 @@ describe('a state that cannot be written', () => {
   })
 })
 
-describe('beside the state', () => {
-  test('a backup holds the alerts', async () => {
+describe('together with the state', () => {
+  test('a backup includes the alerts', async () => {
     await store.alerts.accept([alertUpdate()], 1)
     within(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     expect(await store.backup(join(directory, 'copy'))).toMatchObject({ ok: true })
@@ -300,7 +300,7 @@ describe('beside the state', () => {
     copy.close()
   })
 
-  test('a state that is not in use is looked at and copied with its alerts', async () => {
+  test('an offline state is read and copied with its alerts', async () => {
     store.commit([putHost('pve1')], [sampleEvent('x')], [note])
     within(store.alerts, (rows) => rows.insertIncident(incident('f1')))
     store.close()
@@ -329,7 +329,7 @@ describe('beside the state', () => {
     expect(store.alerts.listIncidents({ limit: 9 }).map(({ fingerprint }) => fingerprint)).toEqual(['e', 'd'])
   })
 
-  test('a damaged row does not hold up the start, and is reported once it is met', async () => {
+  test('a damaged row does not block startup and is reported when it is read', async () => {
     await store.alerts.accept([note], 1)
     await store.alerts.accept([note], 2)
     store.close()

@@ -35,22 +35,25 @@ const DAMAGE: [string, string][] = [
 ]
 
 describe('a row of the inbox that cannot be read', () => {
-  test.each(DAMAGE)('%s: set aside as it was found, reported, and the others are dispatched', async (_, value) => {
-    for (let index = 0; index < 4; index += 1) await store.alerts.accept([note], index)
-    for (const id of [1, 2]) set('inbox', 'incoming', value, id)
-    expect(rows((all) => all.inbox(2)).map(({ id }) => id)).toEqual([3, 4])
-    expect(store.alerts.inboxSize()).toBe(2)
-    expect(quarantined()).toMatchObject([
-      { collection: 'inbox', key: '1', found_wall_ms: 77 },
-      { collection: 'inbox', key: '2' },
-    ])
-    expect(JSON.parse(String(quarantined()[0]?.value))).toMatchObject({ id: 1, received_ms: 0 })
-    expect(store.unreadable.map(({ table, id }) => `${table} ${id}`)).toEqual(['inbox 1', 'inbox 2'])
-    expect(rows((all) => all.inbox(9))).toHaveLength(2)
-    expect(store.unreadable).toHaveLength(2)
-  })
+  test.each(DAMAGE)(
+    'an unreadable inbox row is quarantined and reported, and the others are dispatched: %s',
+    async (_, value) => {
+      for (let index = 0; index < 4; index += 1) await store.alerts.accept([note], index)
+      for (const id of [1, 2]) set('inbox', 'incoming', value, id)
+      expect(rows((all) => all.inbox(2)).map(({ id }) => id)).toEqual([3, 4])
+      expect(store.alerts.inboxSize()).toBe(2)
+      expect(quarantined()).toMatchObject([
+        { collection: 'inbox', key: '1', found_wall_ms: 77 },
+        { collection: 'inbox', key: '2' },
+      ])
+      expect(JSON.parse(String(quarantined()[0]?.value))).toMatchObject({ id: 1, received_ms: 0 })
+      expect(store.unreadable.map(({ table, id }) => `${table} ${id}`)).toEqual(['inbox 1', 'inbox 2'])
+      expect(rows((all) => all.inbox(9))).toHaveLength(2)
+      expect(store.unreadable).toHaveLength(2)
+    },
+  )
 
-  test('all of them: the inbox is empty then, not stuck', async () => {
+  test('the inbox becomes empty if all its rows are unreadable', async () => {
     for (let index = 0; index < 5; index += 1) await store.alerts.accept([note], index)
     database.exec(`update inbox set incoming = 'x'`)
     expect(rows((all) => all.inbox(2))).toEqual([])
@@ -58,7 +61,7 @@ describe('a row of the inbox that cannot be read', () => {
     expect(quarantined()).toHaveLength(5)
   })
 
-  test('stays where it is when the transaction fails, and nobody is notified', async () => {
+  test('an unreadable inbox row stays in place and is not reported if the transaction fails', async () => {
     await store.alerts.accept([note], 1)
     set('inbox', 'incoming', `'x'`)
     expect(() =>
@@ -75,19 +78,22 @@ describe('a row of the inbox that cannot be read', () => {
 })
 
 describe('an incident that cannot be read', () => {
-  test.each(['labels', 'annotations', 'extra'])('%s: set aside, its alert can fire again', (column) => {
-    rows((all) => all.insertIncident(incident('f', { link: 'kept', extra: {} })))
-    rows((all) => all.insertIncident(incident('g')))
-    set('incident', column, `'{"a":'`)
-    expect(store.alerts.listIncidents({ limit: 9 }).map(({ id }) => id)).toEqual([2])
-    expect(quarantined()).toEqual([])
-    expect(rows((all) => all.firingIncidents(0, 9)).map(({ id }) => id)).toEqual([2])
-    expect(quarantined()).toMatchObject([{ collection: 'incident', key: '1', reason: column }])
-    expect(JSON.parse(String(quarantined()[0]?.value))).toMatchObject({ fingerprint: 'f', link: 'kept' })
-    expect(rows((all) => all.insertIncident(incident('f'))).id).toBe(3)
-  })
+  test.each(['labels', 'annotations', 'extra'])(
+    'an unreadable incident is quarantined, and its alert can fire again: %s',
+    (column) => {
+      rows((all) => all.insertIncident(incident('f', { link: 'kept', extra: {} })))
+      rows((all) => all.insertIncident(incident('g')))
+      set('incident', column, `'{"a":'`)
+      expect(store.alerts.listIncidents({ limit: 9 }).map(({ id }) => id)).toEqual([2])
+      expect(quarantined()).toEqual([])
+      expect(rows((all) => all.firingIncidents(0, 9)).map(({ id }) => id)).toEqual([2])
+      expect(quarantined()).toMatchObject([{ collection: 'incident', key: '1', reason: column }])
+      expect(JSON.parse(String(quarantined()[0]?.value))).toMatchObject({ fingerprint: 'f', link: 'kept' })
+      expect(rows((all) => all.insertIncident(incident('f'))).id).toBe(3)
+    },
+  )
 
-  test.each([`'["x"]'`, `'{"a":5}'`, `'null'`])('labels of another shape: %s', (value) => {
+  test.each([`'["x"]'`, `'{"a":5}'`, `'null'`])('an incident with malformed labels is not returned: %s', (value) => {
     rows((all) => all.insertIncident(incident('f')))
     set('incident', 'labels', value)
     expect(rows((all) => all.firingIncident('f'))).toBeUndefined()
@@ -96,7 +102,7 @@ describe('an incident that cannot be read', () => {
   })
 })
 
-test('a silence and a record that cannot be read are set aside', () => {
+test('an unreadable silence and an unreadable record are quarantined', () => {
   const silence = { startsMs: 0, endsMs: 9, by: 'b', comment: '' }
   rows((all) => {
     for (let index = 0; index < 3; index += 1) all.insertSilence({ ...silence, matchers: ['a=b'] })
@@ -111,7 +117,7 @@ test('a silence and a record that cannot be read are set aside', () => {
   expect(quarantined()).toHaveLength(3)
 })
 
-test('a word that nobody knows: the louder reading counts, and what is to be sent is sent', () => {
+test('an unknown enum value is read as the more severe option, so alerts are still sent', () => {
   rows((all) => {
     all.insertIncident(incident('f'))
     all.hold(heldEvent('k', { severity: 'info' }))
@@ -137,7 +143,7 @@ test('a word that nobody knows: the louder reading counts, and what is to be sen
   expect(store.unreadable).toEqual([])
 })
 
-test('what was accepted and what is quarantined is not the same: a sound row goes through', async () => {
+test('a valid row is not quarantined', async () => {
   const update = alertUpdate('Sound', { extra: { a: 'x' } })
   await store.alerts.accept([update], 1)
   expect(rows((all) => all.inbox(1))[0]?.incoming).toEqual([update])

@@ -9,7 +9,7 @@ beforeEach(() => {
   alerts = alertsInMemory().alerts
 })
 const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
-/** One delivery with one event of its own each. */
+/** Inserts deliveries, each with its own event. */
 const insert = (...some: Partial<Delivery>[]) =>
   rows((all) =>
     some.map((one) => {
@@ -38,7 +38,7 @@ const FULL: Fresh<Delivery> = {
 }
 
 describe('a delivery', () => {
-  test('is read back as it was, with every field and with none', () => {
+  test('a delivery is read back unchanged, with and without its optional fields', () => {
     const made = rows((all) => [
       all.insertDelivery(FULL, [eventOn(1)]),
       all.insertDelivery(delivery({ channel: 'ntfy' }), [eventOn(1)]),
@@ -52,7 +52,7 @@ describe('a delivery', () => {
     expect(rows((all) => all.deliveries([1]))).toEqual([{ ...delivery({ attempts: 5 }), id: 1 }])
   })
 
-  test('is of its notification', () => {
+  test('deliveries are listed by notification', () => {
     insert({ notification: 1 }, { notification: 2 }, { notification: 1 })
     expect(rows((all) => [ids(all.deliveriesOf(1)), ids(all.deliveriesOf(2)), ids(all.deliveriesOf(3))])).toEqual([
       [1, 3],
@@ -72,7 +72,7 @@ describe('a channel is never given a key twice', () => {
     )
   const keys = (id: number) => rows((all) => all.deliveryEvents(id)).map(({ key }) => key)
 
-  test('what it has is left out, and with nothing left there is no delivery', () => {
+  test('events that a channel already has are skipped, and no empty delivery is created', () => {
     expect(give('discord', 'a', 'b', 'a')).toMatchObject({ id: 1 })
     expect(keys(1)).toEqual(['a', 'b'])
     expect(give('discord', 'b', 'c')?.id).toBe(2)
@@ -83,31 +83,34 @@ describe('a channel is never given a key twice', () => {
     expect(give('ntfy', 'a', 'c')).toBeDefined()
   })
 
-  test.each(['delivered', 'dead', 'dropped', 'merged'] as const)('nor what it had: %s', (state) => {
-    const first = give('discord', 'a')
-    change(first, { state })
-    expect(give('discord', 'a')).toBeUndefined()
-  })
+  test.each(['delivered', 'dead', 'dropped', 'merged'] as const)(
+    'a channel does not get a key again from a delivery that is %s',
+    (state) => {
+      const first = give('discord', 'a')
+      change(first, { state })
+      expect(give('discord', 'a')).toBeUndefined()
+    },
+  )
 
-  test('nor what was taken out of a delivery because another covers it', () => {
+  test('a channel does not get a key again after it was merged into another delivery', () => {
     const first = give('discord', 'a')
     rows((all) => all.removeDeliveryEvents(first?.id ?? 0, [1]))
     expect(keys(1)).toEqual([])
     expect(give('discord', 'a')).toBeUndefined()
   })
 
-  test('events come back as they were', () => {
+  test('the events of a delivery are read back unchanged', () => {
     const events = [eventOn(3, { kind: 'resolved', atMs: 1.5 }), eventOn(1), eventOn(2, { kind: 'update', key: '' })]
     rows((all) => all.insertDelivery(delivery(), events))
     expect(rows((all) => all.deliveryEvents(1))).toEqual(events)
   })
 })
 
-describe('the next of a channel', () => {
+describe('the next delivery of a channel', () => {
   const next = (nowMs: number, channel = 'discord') => rows((all) => all.nextDelivery(channel, nowMs))?.id
   const nextMs = (channel = 'discord') => rows((all) => all.nextDeliveryMs(channel))
 
-  test('has the lowest priority number, and of equals is the oldest; other channels and states do not matter', () => {
+  test('the next delivery has the lowest priority number and then the greatest age within its channel', () => {
     insert(
       { priority: 5 },
       { priority: 2 },
@@ -123,7 +126,7 @@ describe('the next of a channel', () => {
     expect(next(1_000)).toBe(3)
   })
 
-  test('is due: one that was put off lets others pass until its time comes', () => {
+  test('a postponed delivery lets others pass until it is due', () => {
     const [urgent] = insert({ priority: 0, dueMs: 5_000 }, { priority: 3, dueMs: 2_000 }, { priority: 3, dueMs: 2_000 })
     expect([next(1_999), nextMs()]).toEqual([undefined, 2_000])
     expect(next(2_000)).toBe(2)
@@ -133,12 +136,12 @@ describe('the next of a channel', () => {
     expect(next(9_000)).toBe(1)
   })
 
-  test('is not due before its time when the clock was set back', () => {
+  test('a delivery is not due early after the clock was set back', () => {
     insert({ createdMs: 1_000, dueMs: 1_000 })
     expect([next(999), next(1_000), next(999)]).toEqual([undefined, 1, undefined])
   })
 
-  test('after a restart is also what was being sent', () => {
+  test('a delivery that was being sent is next again after a restart', () => {
     insert({ state: 'sending', priority: 1 }, { state: 'sending', priority: 0, dueMs: 99_999 }, { dueMs: 7_000 })
     expect(rows((all) => all.requeueSending(3_000))).toBe(2)
     expect(rows((all) => all.requeueSending(3_000))).toBe(0)
@@ -146,14 +149,14 @@ describe('the next of a channel', () => {
     expect(rows((all) => all.deliveries([2]))).toMatchObject([{ state: 'queued', dueMs: 3_000 }])
   })
 
-  test('nothing queued: no time', () => {
+  test('an empty queue has no due time', () => {
     insert({ state: 'delivered' })
     expect(nextMs()).toBeUndefined()
   })
 })
 
 describe('expiry', () => {
-  test('is of what is queued, the first to expire first', () => {
+  test('only queued deliveries expire, earliest first', () => {
     insert({ expiresMs: 300 }, { expiresMs: 100 }, { expiresMs: 200, state: 'sending' }, { expiresMs: 301 })
     const expired = (nowMs: number, limit = 10) => ids(rows((all) => all.expiredDeliveries(nowMs, limit)))
     expect(expired(99)).toEqual([])
@@ -172,7 +175,7 @@ describe('merging', () => {
       ),
     )
 
-  test('finds what is queued about the same incidents, and takes it out', () => {
+  test('merging finds queued deliveries about the same incidents and removes their events', () => {
     give({}, 1, 2)
     give({}, 1)
     give({}, 2, 3)
@@ -189,12 +192,12 @@ describe('merging', () => {
   })
 })
 
-describe('where a key stands', () => {
+describe('the state of a key', () => {
   const state = (key = 'k') => rows((all) => all.keyState(key))
   const give = (channel: string, more: Partial<Delivery> = {}, key = 'k') =>
     rows((all) => all.insertDelivery(delivery({ channel, ...more }), [eventOn(1, { key })])) as Delivery
 
-  test('unknown, held, on its way, delivered once any channel has it', () => {
+  test('a key goes from unknown to held, and is delivered once any channel has delivered it', () => {
     expect(state()).toBe('unknown')
     rows((all) => all.hold(heldEvent('k')))
     expect(state()).toBe('held')
@@ -211,12 +214,12 @@ describe('where a key stands', () => {
     expect(state('other')).toBe('unknown')
   })
 
-  test.each(['dead', 'dropped'] as const)('unknown once nobody tries any more: %s', (end) => {
+  test.each(['dead', 'dropped'] as const)('a key is unknown once no delivery is pending: %s', (end) => {
     change(give('discord'), { state: end })
     expect(state()).toBe('unknown')
   })
 
-  test('held while another step of the chain may have it', () => {
+  test('a key is held while a later escalation step may deliver it', () => {
     const made = rows((all) => all.insertNotification(notification(), [eventOn(1, { key: 'k' })]))
     change(give('discord'), { state: 'dead' })
     expect(state()).toBe('held')
@@ -224,7 +227,7 @@ describe('where a key stands', () => {
     expect(state()).toBe('unknown')
   })
 
-  test('of what was merged, where the one stands that covers it; unknown where nobody said which', () => {
+  test('a merged key has the state of the covering delivery, or is unknown if there is none', () => {
     const first = give('discord', {}, 'first')
     const second = give('discord', {}, 'k')
     const third = give('discord', {}, 'third')
@@ -244,8 +247,8 @@ describe('where a key stands', () => {
   })
 })
 
-describe('for a person', () => {
-  test('deliveries, newest first, narrowed by each field and by all of them', () => {
+describe('listings', () => {
+  test('deliveries are listed newest first and can be filtered by each field', () => {
     insert(
       { state: 'dead' },
       { channel: 'ntfy', state: 'dead' },
@@ -270,7 +273,7 @@ describe('for a person', () => {
     expect(listed({ channel: "'; drop table delivery; --" })).toEqual([])
   })
 
-  test('the queue of each channel that was ever given anything', () => {
+  test('a queue is listed for every channel that has any delivery', () => {
     expect(alerts.queues()).toEqual([])
     insert(
       { createdMs: 50, state: 'delivered' },
@@ -289,7 +292,7 @@ describe('for a person', () => {
     ])
   })
 
-  test('the critical message that has waited longest without any channel taking it, and the oldest of the inbox', async () => {
+  test('the oldest undelivered critical message and the oldest inbox row are reported', async () => {
     expect(alerts.oldestWaiting()).toEqual({})
     const loud = { severity: 'critical', notification: 7 } as const
     const [waits, taken] = insert(

@@ -19,7 +19,7 @@ const step = fc.oneof(
       dueMs: time,
       createdMs: time,
       expiresMs: time,
-      // Few, so that they meet again. An incident has four keys.
+      // There are few keys, so that they collide. Each incident has four.
       keys: fc.array(fc.nat(15), few),
     }),
   },
@@ -43,7 +43,7 @@ type Step = typeof step extends fc.Arbitrary<infer S> ? S : never
 
 type Known = { delivery: Delivery; events: AlertEvent[]; taken: Map<string, number> }
 
-/** The same queue as plain lists. */
+/** A reference model of the queue that uses plain lists. */
 class Model {
   readonly all: Known[] = []
 
@@ -100,7 +100,7 @@ function change(rows: AlertRows, known: Known, more: Partial<Delivery>): void {
   rows.updateDelivery(known.delivery)
 }
 
-/** Events of a queued one are covered by another of the same channel, which may be merged later itself. */
+/** Merges events of a queued delivery into another of the same channel, which may itself be merged later. */
 function merge(rows: AlertRows, model: Model, nth: number, about: readonly number[]): void {
   const into = model.all[nth % model.all.length]
   if (into === undefined) return
@@ -173,7 +173,7 @@ function compare(rows: AlertRows, model: Model): void {
   expect(rows.expiredDeliveries(10, 1_000)).toEqual(expired)
 }
 
-test('the queue is that of a plain list: by priority, then age, and never two of a key in a channel', () => {
+test('the queue matches a list model: ordered by priority and age, with no duplicate key in a channel', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const { alerts, database } = alertsInMemory()

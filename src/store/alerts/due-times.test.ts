@@ -25,11 +25,11 @@ const restart = () => {
   ;({ alerts } = alertsOn(database))
 }
 
-describe('when there is something to do', () => {
+describe('the next due time', () => {
   const at = (nowMs = 0) => rows((all) => all.nextDueMs(nowMs))
   const silence = (startsMs: number, endsMs: number) => ({ matchers: [], startsMs, endsMs, by: 'b', comment: '' })
 
-  test('never, where there is nothing', () => {
+  test('an empty store has no due time', () => {
     expect(at()).toBeUndefined()
   })
 
@@ -40,7 +40,7 @@ describe('when there is something to do', () => {
     ['a silence that ends', (all) => all.insertSilence(silence(0, 50))],
     ['a silence that begins', (all) => all.insertSilence(silence(50, 99))],
     ['an expiry', (all) => all.insertDelivery(delivery({ expiresMs: 50 }), [eventOn(1)])],
-  ])('%s', (_, make) => {
+  ])('the next due time considers %s', (_, make) => {
     rows(make)
     expect(at()).toBe(50)
     rows((all) => all.hold(heldEvent('later', { group: 'h', dueMs: 60 })))
@@ -64,18 +64,18 @@ describe('when there is something to do', () => {
     ['what was never sent', (all) => all.insertIncident(incident('f', { remindAtMs: 5 }))],
     ['a silence that has ended', (all) => all.insertSilence(silence(0, 10))],
     ['what was delivered', (all) => all.insertDelivery(delivery({ state: 'delivered', expiresMs: 5 }), [eventOn(1)])],
-  ])('not for %s', (_, make) => {
+  ])('the next due time ignores %s', (_, make) => {
     rows(make)
     expect(at(10)).toBeUndefined()
   })
 
-  test('what is overdue is still to be done', () => {
+  test('overdue work still counts as due', () => {
     rows((all) => all.hold(heldEvent('k', { dueMs: 50 })))
     expect(at(1_000)).toBe(50)
   })
 })
 
-/** Every time that there is, by table and column. */
+/** Returns all stored timestamps by table and column. */
 function times(): Record<string, unknown> {
   const tables = database
     .prepare(`select name from sqlite_schema where type = 'table' and name not in ('entity', 'event', 'quarantine')`)
@@ -92,7 +92,7 @@ function times(): Record<string, unknown> {
   return Object.fromEntries(found)
 }
 
-/** One row of each kind, each of its times `ms`. */
+/** Creates one row of each kind, with all its timestamps set to `ms`. */
 async function makeAll(ms: number, source: 'own' | 'alertmanager'): Promise<void> {
   rows((all) => {
     const acknowledged = { by: 'a', atMs: ms, comment: '' }
@@ -111,7 +111,7 @@ async function makeAll(ms: number, source: 'own' | 'alertmanager'): Promise<void
 }
 
 describe('after a jump of the clock', () => {
-  test('every time that was written by the old clock moves with it', async () => {
+  test('a clock jump shifts every timestamp that was written with the old clock', async () => {
     await makeAll(1_000, 'own')
     const before = times()
     expect(new Set(Object.values(before))).toEqual(new Set([1_000]))
@@ -123,13 +123,13 @@ describe('after a jump of the clock', () => {
     expect(times()).toEqual(before)
   })
 
-  test('what is older stays', async () => {
+  test('a clock jump leaves older timestamps unchanged', async () => {
     await makeAll(999, 'own')
     rows((all) => all.shiftTimes(1_000, 500))
     expect(new Set(Object.values(times()))).toEqual(new Set([999]))
   })
 
-  test('what a hook said of its own clock stays', async () => {
+  test('a clock jump leaves the timestamps from webhook senders unchanged', async () => {
     await makeAll(1_000, 'alertmanager')
     rows((all) => all.shiftTimes(1_000, 500))
     const moved = times()
@@ -137,7 +137,7 @@ describe('after a jump of the clock', () => {
     expect(moved['incident.updated_ms']).toBe(1_500)
   })
 
-  test('a machine that booted in 1970 leaves alone what it found from before', async () => {
+  test('a clock correction after booting in 1970 leaves earlier rows unchanged', async () => {
     const before = Date.UTC(2026, 0, 1)
     await makeAll(before, 'own')
     restart()
@@ -152,7 +152,7 @@ describe('after a jump of the clock', () => {
     expect(held).toEqual([before, before + 10_000])
   })
 
-  test('a clock that is set back does not hold up what was there before and was put off since', async () => {
+  test('setting the clock back does not delay older rows that were postponed since', async () => {
     rows((all) => all.insertDelivery(delivery({ createdMs: 0, dueMs: 0 }), [eventOn(1)]))
     rows((all) => all.insertSilence({ matchers: [], startsMs: 0, endsMs: 5_000, by: 'b', comment: '' }))
     rows((all) => all.insertNotification(notification({ nextStepMs: 5_000 }), []))
@@ -170,7 +170,7 @@ describe('after a jump of the clock', () => {
     expect(rows((all) => all.nextDelivery('discord', 2_000))?.id).toBe(1)
   })
 
-  test('groups are due as their events are', () => {
+  test('the due times of groups follow their events after a clock jump', () => {
     rows((all) => {
       all.hold(heldEvent('a', { group: 'a', dueMs: 10_000 }))
       all.hold(heldEvent('b', { group: 'b', dueMs: 500 }))
@@ -181,8 +181,8 @@ describe('after a jump of the clock', () => {
   })
 })
 
-describe('what is due further ahead than it can be', () => {
-  test('is due now; what may rightly be far away stays', () => {
+describe('clamping due times', () => {
+  test('an implausibly late due time is reset to now, and legitimate ones stay', () => {
     const far = 1_000 + 30 * DAY
     rows((all) => {
       all.hold(heldEvent('far', { group: 'far', dueMs: far }))
@@ -207,7 +207,7 @@ describe('what is due further ahead than it can be', () => {
     expect(rows((all) => all.silences(far - 1))).toHaveLength(1)
   })
 
-  test('is judged by what it waits for', () => {
+  test('each kind of due time is clamped by its own limit', () => {
     rows((all) => {
       all.hold(heldEvent('group', { group: 'a', dueMs: 5_000 }))
       all.hold(heldEvent('morning', { group: 'b', why: 'quiet-hours', dueMs: 5_000 }))

@@ -15,8 +15,8 @@ const hold = (...some: Parameters<typeof heldEvent>[]) =>
     for (const one of some) all.hold(heldEvent(...one))
   })
 
-describe('what is held', () => {
-  test('is read back as it was', () => {
+describe('held events', () => {
+  test('a held event is read back unchanged', () => {
     const event = heldEvent('k', {
       severity: 'emergency',
       why: 'relay',
@@ -28,7 +28,7 @@ describe('what is held', () => {
     expect(rows((all) => all.dueHeld(2_000, 10))).toEqual([{ ...event, id: 1 }])
   })
 
-  test('comes by whole groups, once one of the group is due', () => {
+  test('a whole group is returned once one of its events is due', () => {
     hold(
       ['a', { dueMs: 200 }],
       ['b', { dueMs: 900 }],
@@ -41,7 +41,7 @@ describe('what is held', () => {
     expect(due(901)).toEqual(['a', 'b', 'c', 'd'])
   })
 
-  test('the most urgent group first, and of equals the one that is due the longest', () => {
+  test('the most urgent group comes first, then the one that has been due the longest', () => {
     hold(
       ['late', { group: 'late', dueMs: 120 }],
       ['early', { group: 'early', dueMs: 110 }],
@@ -53,7 +53,7 @@ describe('what is held', () => {
     expect(due(200)).toEqual(['all', 'quiet', 'loud', 'early', 'late', 'info'])
   })
 
-  test('a group that does not fit waits for the next call, and one that never fits comes in parts', () => {
+  test('a group that does not fit waits for the next call, and an oversized group is split', () => {
     hold(['a1', { group: 'a', dueMs: 1 }], ['b1', { group: 'b', dueMs: 2 }], ['b2', { group: 'b', dueMs: 2 }])
     hold(['c1', { group: 'c', dueMs: 3 }])
     expect(due(10, 2)).toEqual(['a1'])
@@ -66,7 +66,7 @@ describe('what is held', () => {
     expect(due(10, 0)).toEqual([])
   })
 
-  test('what is taken out leaves the rest of its group with its own urgency and time', () => {
+  test('removing events updates the urgency and due time of their group', () => {
     hold(['a', { severity: 'critical', dueMs: 10 }], ['b', { severity: 'info', dueMs: 50 }])
     hold(['c', { group: 'other', dueMs: 20 }])
     rows((all) => all.removeHeld([1, 77]))
@@ -78,7 +78,7 @@ describe('what is held', () => {
     expect(database.prepare('select count(*) as count from held_group').get()).toEqual({ count: 0 })
   })
 
-  test('a group without events, which cannot be, does not keep the loop awake', () => {
+  test('an empty group row does not keep the dispatcher awake', () => {
     database.exec(`insert into held_group values ('ops', 'ghost', 0, 1, 1)`)
     hold(['a', { dueMs: 5 }])
     expect(due(10)).toEqual(['a'])
@@ -88,7 +88,7 @@ describe('what is held', () => {
 })
 
 describe('the same event', () => {
-  test('is held once a receiver', () => {
+  test('an event is held only once per receiver', () => {
     hold(['k'], ['k', { group: 'elsewhere', dueMs: 1 }], ['k', { receiver: 'boss' }])
     expect(rows((all) => all.dueHeld(9_999, 10)).map(({ id, receiver }) => [id, receiver])).toEqual([
       [1, 'ops'],
@@ -97,7 +97,7 @@ describe('the same event', () => {
     expect(rows((all) => all.nextDueMs(0))).toBe(2_000)
   })
 
-  test('is not held for a receiver that has it on its way already', () => {
+  test('an event is not held for a receiver that it was already routed to', () => {
     rows((all) => all.insertNotification(notification(), [eventOn(1, { key: 'k' })]))
     expect(
       rows((all) => [all.knowsEvent('ops', 'k'), all.knowsEvent('boss', 'k'), all.knowsEvent('ops', 'l')]),

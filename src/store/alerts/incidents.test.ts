@@ -31,7 +31,7 @@ const FULL: Fresh<Incident> = {
 }
 
 describe('an incident', () => {
-  test('is read back as it was written, with every field and with none', () => {
+  test('an incident is read back unchanged, with and without its optional fields', () => {
     const [full, bare] = insert(FULL, incident('bare'))
     expect([full, bare]).toEqual([
       { ...FULL, id: 1 },
@@ -41,21 +41,21 @@ describe('an incident', () => {
     expect(Object.keys(rows((all) => all.incidents([2]))[0] ?? {})).not.toContain('endsMs')
   })
 
-  test('is changed whole: a field that is gone is gone', () => {
+  test('updating an incident removes the fields that are omitted', () => {
     const [full] = insert(FULL)
     const { id = 0 } = full ?? {}
     rows((all) => all.updateIncident({ ...incident('f'), id, status: 'resolved', endsMs: 7 }))
     expect(rows((all) => all.incidents([id]))).toEqual([{ ...incident('f'), id, status: 'resolved', endsMs: 7 }])
   })
 
-  test('one that is not there is not changed, and not made', () => {
+  test('updating a missing incident does not create it', () => {
     rows((all) => all.updateIncident({ ...incident('f'), id: 5 }))
     expect(rows((all) => all.incidents([5]))).toEqual([])
   })
 })
 
-describe('of a fingerprint', () => {
-  test('at most one fires', () => {
+describe('fingerprints', () => {
+  test('at most one incident per fingerprint is firing', () => {
     insert(incident('f'))
     expect(alerts.transact((all) => all.insertIncident(incident('f')))).toMatchObject({ ok: false, code: 'invalid' })
     rows((all) => {
@@ -68,7 +68,7 @@ describe('of a fingerprint', () => {
     expect(alerts.transact((all) => all.updateIncident({ ...incident('f'), id: 1 }))).toMatchObject({ ok: false })
   })
 
-  test('the newest is the last, whatever became of it', () => {
+  test('the last incident of a fingerprint is the newest, whatever its status', () => {
     insert(incident('f', { status: 'resolved' }), incident('f'), incident('g'), incident('f', { status: 'notice' }))
     expect(rows((all) => all.lastIncident('f'))?.id).toBe(4)
     expect(rows((all) => all.firingIncident('f'))?.id).toBe(2)
@@ -76,8 +76,8 @@ describe('of a fingerprint', () => {
   })
 })
 
-describe('those that', () => {
-  test('fire, a page at a time', () => {
+describe('incident queries', () => {
+  test('firing incidents are listed page by page', () => {
     insert(incident('a'), incident('b', { status: 'resolved' }), incident('c'), incident('d'))
     expect(ids(rows((all) => all.firingIncidents(0, 2)))).toEqual([1, 3])
     expect(ids(rows((all) => all.firingIncidents(3, 2)))).toEqual([4])
@@ -86,7 +86,7 @@ describe('those that', () => {
     expect(ids(rows((all) => all.firingIncidents(0, Number.POSITIVE_INFINITY)))).toEqual([1, 3, 4])
   })
 
-  test('are ours and about a host, a device, or either', () => {
+  test('own incidents are found by host, device or either', () => {
     const about = (fingerprint: string, labels: Record<string, string>, more: Partial<Incident> = {}) =>
       incident(fingerprint, { source: 'own', labels: { alertname: fingerprint, ...labels }, ...more })
     insert(
@@ -106,7 +106,7 @@ describe('those that', () => {
     expect(found({ host: 'pve3' })).toEqual([1])
   })
 
-  test('are muted while they fire; and how many one inhibits', () => {
+  test('muted firing incidents are listed, and inhibited ones are counted', () => {
     const by = (kind: 'silence' | 'inhibition', id: number) => ({ muted: { by: kind, id, sinceMs: 1 } })
     insert(
       incident('host'),
@@ -120,7 +120,7 @@ describe('those that', () => {
     expect(rows((all) => [all.countInhibitedBy(1), all.countInhibitedBy(2)])).toEqual([2, 0])
   })
 
-  test('are to be sent again: firing, sent, not acknowledged, not muted, due; the one that waited longest first', () => {
+  test('reminders are due for firing, notified, unacknowledged and unmuted incidents, oldest first', () => {
     const due = { told: true, remindAtMs: 100 }
     insert(
       incident('a', { ...due, remindAtMs: 90 }),
@@ -138,7 +138,7 @@ describe('those that', () => {
     expect(ids(rows((all) => all.remindersDue(79, 10)))).toEqual([])
   })
 
-  test('are listed, newest first, by status and by page', () => {
+  test('incidents are listed newest first, by status and by page', () => {
     insert(incident('a'), incident('b', { status: 'resolved' }), incident('c'), incident('d', { status: 'notice' }))
     const listed = (query: Parameters<typeof alerts.listIncidents>[0]) => ids(alerts.listIncidents(query))
     expect(listed({ limit: 10 })).toEqual([4, 3, 2, 1])
@@ -152,7 +152,7 @@ describe('those that', () => {
 describe('the timeline', () => {
   const line = (of: number, sentence: string) => ({ incident: of, atMs: 1.5, kind: 'note', sentence }) as const
 
-  test('gives the newest lines, oldest first, of one incident', () => {
+  test('the timeline returns the newest entries of one incident, oldest first', () => {
     rows((all) => {
       all.addTimeline([line(1, 'a'), line(2, 'other'), { ...line(1, 'b'), kind: 'sent' }])
       all.addTimeline([line(1, 'c')])
@@ -163,7 +163,7 @@ describe('the timeline', () => {
     expect(rows((all) => all.timeline(3, 2))).toEqual([])
   })
 
-  test('of an incident that never ends is bounded, and others keep theirs', () => {
+  test('the timeline of a long incident is bounded without affecting others', () => {
     rows((all) => {
       all.addTimeline([line(2, 'mine')])
       for (let part = 0; part < 3; part += 1) {
@@ -180,7 +180,7 @@ describe('silences', () => {
   const silence = (endsMs: number, startsMs = 0) =>
     ({ matchers: ['host="pve1"', 'severity=~"a|b"'], startsMs, endsMs, by: 'anna', comment: 'backup' }) as const
 
-  test('are those that have not ended, also those that have not begun', () => {
+  test('active and future silences are listed, but not ended ones', () => {
     const made = rows((all) => [100, 200, 300].map((endsMs) => all.insertSilence(silence(endsMs, 90))))
     expect(made[0]).toEqual({ ...silence(100, 90), id: 1 })
     expect(rows((all) => all.silences(50))).toEqual(made)

@@ -11,7 +11,7 @@ beforeEach(() => {
 const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
 const shown = (incident: number, channel = 'discord') => rows((all) => all.messageOf(channel, incident))
 
-test('the message that shows an incident, with all that it shows', () => {
+test('the message of an incident is returned with all its incidents', () => {
   rows((all) => all.putMessage('discord', 'm1', [3, 1, 3], 1))
   rows((all) => all.putMessage('ntfy', 'm1', [1], 1))
   expect(shown(3)).toEqual({ ref: 'm1', incidents: [3, 1] })
@@ -19,13 +19,13 @@ test('the message that shows an incident, with all that it shows', () => {
   expect([shown(2), shown(3, 'ntfy')]).toEqual([undefined, undefined])
 })
 
-test('an edit replaces what it shows', () => {
+test('an edit replaces the incidents of a message', () => {
   rows((all) => all.putMessage('discord', 'm1', [1, 2], 1))
   rows((all) => all.putMessage('discord', 'm1', [2, 4], 2))
   expect([shown(1), shown(4)]).toEqual([undefined, { ref: 'm1', incidents: [2, 4] }])
 })
 
-test('what was posted again is the one, also when the older one is edited afterwards', () => {
+test('the newest message of an incident counts, even if an older one is edited later', () => {
   rows((all) => {
     all.putMessage('discord', 'm1', [1, 2], 1)
     all.putMessage('discord', 'm2', [1], 2)
@@ -34,7 +34,7 @@ test('what was posted again is the one, also when the older one is edited afterw
   expect([shown(1)?.ref, shown(2)?.ref]).toEqual(['m2', 'm1'])
 })
 
-test('one that is gone is forgotten, and the older one shows it again', () => {
+test('the older message counts again after the newer one is forgotten', () => {
   rows((all) => {
     all.putMessage('discord', 'm1', [1], 1)
     all.putMessage('discord', 'm2', [1], 2)

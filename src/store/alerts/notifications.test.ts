@@ -9,7 +9,7 @@ beforeEach(() => {
 })
 const rows = <T>(work: (all: AlertRows) => T): T => within(alerts, work)
 
-test('is read back as it was, with its events in their order', () => {
+test('a notification is read back unchanged, with its events in order', () => {
   const events = [eventOn(2), eventOn(1, { kind: 'resolved', atMs: 5.5 }), eventOn(3, { kind: 'update' })]
   const full = notification({ digest: true, nextStepMs: 7.5, step: 3, severity: 'info', group: '' })
   const made = rows((all) => [all.insertNotification(full, events), all.insertNotification(notification(), [])])
@@ -22,7 +22,7 @@ test('is read back as it was, with its events in their order', () => {
   expect(rows((all) => all.notificationEvents(2))).toEqual([])
 })
 
-test('the next step is due while it is open, the one that waited longest first', () => {
+test('only open notifications are due for escalation, oldest first', () => {
   rows((all) => {
     for (const nextStepMs of [300, 100, 200, undefined]) all.insertNotification(notification({ nextStepMs }), [])
     all.insertNotification(notification({ nextStepMs: 50, state: 'confirmed' }), [])
@@ -38,7 +38,7 @@ test('the next step is due while it is open, the one that waited longest first',
   expect(rows((all) => all.notification(3))).toEqual({ ...notification({ step: 1 }), id: 3 })
 })
 
-test('those that are open and about an incident', () => {
+test('open notifications are found by incident', () => {
   rows((all) => {
     all.insertNotification(notification(), [eventOn(1), eventOn(2)])
     all.insertNotification(notification({ state: 'confirmed' }), [eventOn(1)])

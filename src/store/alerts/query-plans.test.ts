@@ -7,12 +7,12 @@ import { SqliteAlertStore } from './alert-store.ts'
 import { AlertRetention } from './retention.ts'
 import { alertUpdate, delivery, eventOn, heldEvent, incident, notification } from './samples.ts'
 
-/** Every row after a jump of the clock, and the ids of the inbox when they are counted. */
+/** Full scans are allowed for shifting rows after a clock jump and for counting the inbox. */
 const MAY_SCAN = /^update \w+ (?:indexed by \w+ )?set \w+_ms = |^select count\(\*\) from inbox /
-/** Virtual, or as long as what was asked for. */
+/** These scans are over virtual tables or results with a bounded length. */
 const NO_TABLE = /^SCAN (?:json_each|pragma_table_info|CONSTANT ROW|waits)/
 
-/** Every call of the port, so that every statement is prepared. */
+/** This calls every method of the interface, so that every statement is prepared. */
 const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   inbox: (rows) => rows.inbox(10),
   removeInbox: (rows) => rows.removeInbox([1]),
@@ -65,7 +65,7 @@ const CALLS: Record<keyof AlertRows, (rows: AlertRows) => unknown> = {
   clampDue: (rows) => rows.clampDue(1, { deliveryMs: 1, heldMs: 1, quietMs: 1, stepMs: 1, reminderMs: 1 }),
 }
 
-test('no statement walks through a whole table, and every index of theirs is of use', async () => {
+test('no statement scans a whole table, and every index is used', async () => {
   const database = new DatabaseSync(':memory:')
   expect(migrate(database, shippedMigrations())).toEqual({ ok: true })
   const statements = new Set<string>()

@@ -27,7 +27,7 @@ const prune = () => {
   if (!outcome.ok) throw new Error(outcome.sentence)
   return outcome.value
 }
-/** Both clocks go on by `ms`. */
+/** Advances both clocks by `ms`. */
 const pass = (ms: number) => {
   now = { wallMs: now.wallMs + ms, bootId: now.bootId, monoMs: now.monoMs + ms }
 }
@@ -43,7 +43,7 @@ const ids = (table: string) =>
 const count = (table: string) => Number(database.prepare(`select count(*) as count from ${table}`).get()?.count)
 
 let names = 0
-/** An alert that came, was sent and ended, and everything that is left of it. */
+/** Creates all rows of an alert that fired, was delivered and was resolved. */
 function over(atMs: number, more: Partial<Incident> = {}, how: Partial<Delivery> = {}): number {
   names += 1
   const name = `f${names}`
@@ -62,11 +62,11 @@ function over(atMs: number, more: Partial<Incident> = {}, how: Partial<Delivery>
   })
 }
 
-/** Something young behind what is old: only then can old things be distinguished from a clock that stands wrong. */
+/** Adds a recent row, without which old rows cannot be distinguished from a wrong clock. */
 const another = () => over(YOUNG)
 
 describe('by age', () => {
-  test('what is over goes with all that belongs to it, and what is young stays', () => {
+  test('old finished alerts are removed with their dependent rows, and recent ones stay', () => {
     const [first, second] = [over(OLD), over(OLD)]
     const third = another()
     settle()
@@ -85,7 +85,7 @@ describe('by age', () => {
     ['its delivery is being sent', {}, { state: 'sending' }, ['incident', 'delivery', 'notification']],
     ['it was delivered late', {}, { deliveredMs: YOUNG }, ['delivery', 'notification']],
     ['it ended late', { updatedMs: YOUNG }, {}, ['incident']],
-  ])('stays, though old: %s', (_, more, how, stays) => {
+  ])('an old alert is not removed: %s', (_, more, how, stays) => {
     const id = over(OLD, { ...more, updatedMs: OLD }, how)
     if (more.updatedMs !== undefined) {
       rows((all) => all.updateIncident({ ...(all.incidents([id])[0] as Incident), updatedMs: YOUNG }))
@@ -110,7 +110,7 @@ describe('by age', () => {
           eventOn(id, { key: 'k' }),
         ]),
     ],
-  ])('an incident stays, though old and over: %s', (_, make) => {
+  ])('an old resolved incident is not removed: %s', (_, make) => {
     const id = over(OLD)
     rows((all) => make(all, id))
     another()
@@ -119,7 +119,7 @@ describe('by age', () => {
     expect(ids('incident')[0]).toBe(id)
   })
 
-  test('of what fires still, reminders and edits go, and what says that it is known stays', () => {
+  test('old reminders and edits of a firing alert are removed, but its original notification stays', () => {
     rows((all) => {
       const { id } = all.insertIncident(incident('f', { updatedMs: OLD }))
       const sent = { state: 'delivered', createdMs: OLD, dueMs: OLD } as const
@@ -134,7 +134,7 @@ describe('by age', () => {
     expect(rows((all) => all.insertDelivery(delivery(), [eventOn(1)]))).toBeUndefined()
   })
 
-  test('the inbox and what is held are never touched', async () => {
+  test('the inbox and held events are never pruned', async () => {
     await alerts.accept([note], OLD)
     rows((all) => all.hold(heldEvent('k', { heldAtMs: OLD, dueMs: OLD })))
     another()
@@ -143,7 +143,7 @@ describe('by age', () => {
     expect([alerts.inboxSize(), count('held')]).toEqual([1, 1])
   })
 
-  test('silences that ended long ago go', () => {
+  test('silences that ended long ago are removed', () => {
     const silence = { matchers: [], startsMs: OLD - DAY, by: 'b', comment: '' }
     rows((all) => {
       for (const endsMs of [OLD, YOUNG, now.wallMs + DAY]) all.insertSilence({ ...silence, endsMs })
@@ -156,7 +156,7 @@ describe('by age', () => {
 })
 
 describe('by number', () => {
-  test('the oldest that are over go, whatever the clocks say, a bounded number a call', () => {
+  test('the oldest finished alerts above the count limit are removed in batches, regardless of the clock', () => {
     rows((all) => {
       for (let index = 0; index < 3_000; index += 1) {
         all.insertIncident(incident(`n${index}`, { status: index === 7 ? 'firing' : 'resolved', updatedMs: 5 }))
@@ -169,7 +169,7 @@ describe('by number', () => {
     expect(count('incident')).toBe(1_001)
   })
 
-  test('what is queued stays, however many there are', () => {
+  test('queued deliveries are never pruned, however many there are', () => {
     rows((all) => {
       for (let index = 0; index < 1_100; index += 1) all.insertDelivery(delivery(), [eventOn(1, { key: `${index}` })])
     })
@@ -178,7 +178,7 @@ describe('by number', () => {
 })
 
 describe('a clock that jumps', () => {
-  test('ahead removes nothing', () => {
+  test('a forward clock jump removes no alerts', () => {
     for (let index = 0; index < 3; index += 1) another()
     settle()
     now = { ...now, wallMs: now.wallMs + 20 * 365 * DAY }
@@ -191,7 +191,7 @@ describe('a clock that jumps', () => {
     expect(count('incident')).toBe(4)
   })
 
-  test('and what came while it stood in 1970 goes with its neighbours', () => {
+  test('alerts from a time when the clock showed 1970 are removed with their neighbors', () => {
     over(OLD)
     another()
     for (let index = 0; index < 2; index += 1) over(5_000)
@@ -210,7 +210,7 @@ describe('a clock that jumps', () => {
   })
 })
 
-test('a disk that fails is answered', () => {
+test('pruning returns a failure if the disk fails', () => {
   over(OLD)
   another()
   settle()

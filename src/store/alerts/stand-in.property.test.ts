@@ -12,7 +12,7 @@ import { MemoryAlertStore } from '../../engine/testing/alert-store.ts'
 import type { AlertRows, AlertStore, Fresh } from '../../ports/alert-store.ts'
 import { alertsInMemory, delivery, heldEvent, notification, within } from './samples.ts'
 
-/** What is done to either store. Both must answer the same, and be in the same state afterwards. */
+/** An operation that is applied to both stores. They must return the same result and end in the same state. */
 type Step = { readonly name: string; readonly run: (rows: AlertRows) => unknown }
 
 const time = fc.nat(30)
@@ -33,7 +33,7 @@ const events: fc.Arbitrary<AlertEvent[]> = fc.uniqueArray(
   { minLength: 1, maxLength: 3, selector: ({ key }) => key },
 )
 
-/** Fields that are undefined are left out, as everywhere. */
+/** Removes the undefined fields, as the real store does. */
 function without<T extends object>(record: T): T {
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as T
 }
@@ -58,7 +58,9 @@ const incidents: fc.Arbitrary<Fresh<Incident>> = fc.record({
   muted: maybe(fc.record({ by: fc.constantFrom('silence', 'inhibition'), id, sinceMs: time })),
 })
 
-/** At most one of a fingerprint fires, and only that is sent again: whoever writes sees to that. */
+/**
+ * Enforces what real callers guarantee: at most one incident per fingerprint fires, and only that one gets reminders.
+ */
 function allowed(rows: AlertRows, one: Fresh<Incident>, own?: number): Fresh<Incident> {
   const firing = rows.firingIncident(one.fingerprint)
   const status = one.status === 'firing' && firing !== undefined && firing.id !== own ? 'resolved' : one.status
@@ -67,7 +69,7 @@ function allowed(rows: AlertRows, one: Fresh<Incident>, own?: number): Fresh<Inc
 
 function step<T>(name: string, values: fc.Arbitrary<T>, act: (rows: AlertRows, value: T) => unknown) {
   const arbitrary = values.map((value): Step => ({ name, run: (rows) => act(rows, value) }))
-  // What makes rows comes often, so that there is something to look at.
+  // Operations that create rows are weighted higher, so that queries have data.
   return { arbitrary, weight: /^(?:insert|hold|removeHeld|putMessage)/.test(name) ? 4 : 1 }
 }
 
@@ -97,7 +99,7 @@ const steps = fc.oneof(
     (rows, [own, state, nextStepMs]) => {
       const { nextStepMs: _, ...one } = { nextStepMs: 0, ...rows.notification(own) }
       if (one.id === undefined) return
-      // Whoever closes one takes its next step away.
+      // Callers clear the next step when they close a notification.
       rows.updateNotification({
         ...notification(),
         ...one,
@@ -118,7 +120,7 @@ const steps = fc.oneof(
         priority: fc.nat(2),
         dueMs: time,
         expiresMs: time,
-        // Before any jump of the clock: the oldest by id is the oldest by time.
+        // Without a clock jump, the order by ID equals the order by time.
         createdMs: fc.constant(-1),
       }),
     ),
@@ -144,7 +146,7 @@ const steps = fc.oneof(
   ),
 )
 
-/** Between two milliseconds: what happens at the very one of an end is nobody's business. */
+/** These times lie between milliseconds, because the behavior at an exact boundary is unspecified. */
 const NOWS = [4.5, 12.5, 20.5, 60.5]
 const IDS = [1, 2, 3, 4, 5, 6]
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f']
@@ -205,7 +207,7 @@ function listsOf(store: AlertStore): unknown {
   }
 }
 
-test('the stand-in with which the dispatcher is tested does what the store does', () => {
+test('the in-memory alert store behaves like the SQLite store', () => {
   fc.assert(
     fc.property(fc.array(steps, { maxLength: 30, size: 'max' }), (all) => {
       const { alerts, database } = alertsInMemory()

@@ -1,4 +1,5 @@
--- The engine's durable collections, one row a key. `value` is the JSON of the record in src/core/state/types.ts.
+-- The engine's persistent collections, with one row per key. `value` is the JSON of a record in
+-- src/core/state/types.ts.
 create table entity (
   collection text not null,
   key text not null,
@@ -6,7 +7,7 @@ create table entity (
   primary key (collection, key)
 ) strict, without rowid;
 
--- Rows that could not be read back, as they were found. Nothing deletes them.
+-- Unreadable rows, exactly as they were found. They are never deleted.
 create table quarantine (
   id integer primary key autoincrement,
   collection text not null,
@@ -16,7 +17,7 @@ create table quarantine (
   found_wall_ms real not null
 ) strict;
 
--- What was reported, oldest first by id. Times are reals because the monotonic clock has fractions of a millisecond.
+-- The event history, in ID order. Times are reals, because the monotonic clock has fractions of a millisecond.
 create table event (
   id integer primary key autoincrement,
   wall_ms real not null,

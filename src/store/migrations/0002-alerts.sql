@@ -1,15 +1,15 @@
--- The alert path: what came in, what became of it, and what is still to be delivered. The records are those of
--- src/core/alert-catalog/types.ts; what is JSON here is said so. Times are wall clock milliseconds; reals, because they also
--- come from elsewhere. Flags are 0 or 1.
+-- The tables of the alert path: incoming alerts, incidents and pending deliveries. The record types are in
+-- src/core/alert-catalog/types.ts, and JSON columns are marked. Times are wall clock milliseconds, stored as reals
+-- because some come from external sources. Flags are 0 or 1.
 
--- What came in and is not dispatched yet, oldest first by id. `incoming` is JSON: what came together.
+-- Alerts that have not been dispatched yet, in ID order. `incoming` is the JSON of one batch.
 create table inbox (
   id integer primary key autoincrement,
   received_ms real not null,
   incoming text not null
 ) strict;
 
--- Small, so that the inbox can be counted without its content.
+-- This small index allows counting the inbox without reading its content.
 create index inbox_ids on inbox (id);
 
 create table incident (
@@ -18,7 +18,7 @@ create table incident (
   source text not null,
   status text not null,
   severity text not null,
-  -- JSON, as are annotations and extra.
+  -- `labels`, `annotations` and `extra` are JSON.
   labels text not null,
   annotations text not null,
   extra text,
@@ -34,9 +34,9 @@ create table incident (
   muted_since_ms real,
   told integer not null,
   remind_at_ms real,
-  -- When the row was made, for retention.
+  -- The creation time of the row, which retention uses.
   made_ms real not null,
-  -- Of the labels.
+  -- `host` and `device` are copied from the labels.
   host text,
   device text
 ) strict;
@@ -65,7 +65,7 @@ create index timeline_of on timeline (incident, id);
 
 create table silence (
   id integer primary key autoincrement,
-  -- JSON.
+  -- `matchers` is JSON.
   matchers text not null,
   starts_ms real not null,
   ends_ms real not null,
@@ -76,7 +76,7 @@ create table silence (
 create index silence_by_end on silence (ends_ms);
 create index silence_by_begin on silence (starts_ms);
 
--- Events that wait for a receiver. `urgency` is the severity as a number, 0 being the loudest.
+-- Events that are held for a receiver. `urgency` is the severity as a number, where 0 is the most severe.
 create table held (
   id integer primary key autoincrement,
   receiver text not null,
@@ -95,7 +95,7 @@ create unique index held_once on held (key, receiver);
 create index held_of on held (receiver, group_key, id);
 create index held_by_incident on held (incident);
 
--- One row a group that has held events: the loudest, the earliest that is due, and the first of them.
+-- One row per group of held events, with their highest urgency, earliest due time and first ID.
 create table held_group (
   receiver text not null,
   group_key text not null,
@@ -136,8 +136,8 @@ create index notification_event_of on notification_event (notification, id);
 create index notification_event_by_key on notification_event (key, receiver);
 create index notification_event_by_incident on notification_event (incident, notification);
 
--- One message for one channel. `waiting`: it is queued and was not due when last looked at, so that looking for the
--- most urgent that is due passes over those that are not.
+-- One message for one channel. `waiting` marks a queued row that was not due at the last check, so that the search for
+-- the most urgent due row can skip it.
 create table delivery (
   id integer primary key autoincrement,
   notification integer not null,
@@ -169,8 +169,9 @@ create index delivery_due on delivery (channel, waiting, due_ms) where state = '
 create index delivery_critical on delivery (id) where state = 'queued' and severity in ('critical', 'emergency');
 create index delivery_expiry on delivery (expires_ms, id) where state = 'queued';
 
--- What a channel was given, each key once. `told_by`: taken out of its delivery because another one covers it, or 0
--- where nobody said which; the row stays, for the key must stay known.
+-- The events given to each channel, with each key at most once. `told_by` is set if the event was removed from its
+-- delivery: it is the ID of the covering delivery, or 0 if there is none. The row stays so that the key is not sent
+-- again.
 create table delivery_event (
   id integer primary key autoincrement,
   delivery integer not null,
@@ -187,7 +188,7 @@ create index delivery_event_of on delivery_event (delivery, id);
 create index delivery_event_by_incident on delivery_event (incident, channel, delivery);
 create index delivery_event_told_by on delivery_event (told_by) where told_by is not null;
 
--- Messages that can be edited, as their sending answered them, and the incidents that each shows.
+-- Editable messages, with the reference that the channel returned. `message_incident` lists the incidents of each.
 create table message (
   id integer primary key autoincrement,
   channel text not null,
@@ -207,7 +208,7 @@ create table message_incident (
 create index message_incident_latest on message_incident (channel, incident, message);
 create index message_incident_by_incident on message_incident (incident);
 
--- Small records of heartbeats, drills, channels and the other relay. `value` is JSON of its owner's own.
+-- Small key-value records for heartbeats, drills, channels and the other relay. Each owner defines its JSON `value`.
 create table kept (
   id integer primary key autoincrement,
   kind text not null,

@@ -1,7 +1,8 @@
--- What is kept of Proxmox nodes off the nodes, so that it survives them. The records are those of
--- src/ports/journal-tails.ts. Times are wall clock milliseconds; reals, because they also come from elsewhere.
+-- Copies of data from Proxmox nodes, kept here so that they survive a node failure. The record types are in
+-- src/ports/journal-tails.ts. Times are wall clock milliseconds, stored as reals because some come from external
+-- sources.
 
--- The end of a boot's journal, in pieces as they were read, oldest first by id. `lines` are joined by line ends.
+-- The journal tail of each boot, in the pieces in which it was read, in ID order. `lines` is joined with newlines.
 create table journal_piece (
   id integer primary key autoincrement,
   cluster text not null,
@@ -14,7 +15,7 @@ create table journal_piece (
 
 create index journal_piece_by_boot on journal_piece (cluster, node, boot, id);
 
--- Netconsole, oldest first by id.
+-- The lines received through netconsole, in ID order.
 create table kernel_line (
   id integer primary key autoincrement,
   host text not null,
@@ -24,7 +25,7 @@ create table kernel_line (
 
 create index kernel_line_by_host on kernel_line (host, id);
 
--- What was last seen of a node. `value` is JSON.
+-- The last observation of each node. `value` is JSON.
 create table seen_node (
   cluster text not null,
   node text not null,
@@ -32,7 +33,7 @@ create table seen_node (
   primary key (cluster, node)
 ) strict, without rowid;
 
--- Why a node rebooted, oldest first by id. `value` is JSON.
+-- The cause of each reboot, in ID order. `value` is JSON.
 create table judged_reboot (
   id integer primary key autoincrement,
   cluster text not null,

@@ -40,8 +40,8 @@ function flushAll(tails: JournalTails): void {
   for (let outcome = tails.flush(); outcome.ok && outcome.more === true; outcome = tails.flush());
 }
 
-describe('the ends of journals', () => {
-  test('are known at once, and after a restart', () => {
+describe('journal tails', () => {
+  test('journal tails are readable at once and after a restart', () => {
     const { tails } = store
     tails.add(PVE1, 'a', lines(0, 3))
     expect(tails.tail(PVE1, 'a')).toEqual(lines(0, 3))
@@ -64,7 +64,7 @@ describe('the ends of journals', () => {
     expect(again.kernelLines('pve2', 0)).toBeUndefined()
   })
 
-  test('are bounded: lines and characters of a boot, boots of a node, lines of a kernel, reboots', () => {
+  test('journal tails are limited in lines, characters, boots, kernel lines and reboots', () => {
     const { tails } = store
     for (let from = 0; from < 6_000; from += 50) {
       tails.add(PVE1, 'long', lines(from, from + 50))
@@ -104,7 +104,7 @@ describe('the ends of journals', () => {
     expect(size).toBeLessThan(3 * 512 * 1024)
   })
 
-  test('leave the disk to names in use, however many there were', () => {
+  test('tails of unused names are evicted, however many there were', () => {
     const { tails } = store
     for (let each = 0; each < 300; each += 1) {
       const node = { cluster: 'home', node: `n${each}` }
@@ -122,7 +122,7 @@ describe('the ends of journals', () => {
     database.close()
   })
 
-  test('are written in parts, so that nobody waits behind them', () => {
+  test('journal tails are written in batches, so that other commits do not wait long', () => {
     const { tails } = store
     for (let each = 0; each < 10; each += 1)
       tails.add({ cluster: 'home', node: `n${each}` }, 'a', ['x'.repeat(100_000)])
@@ -138,7 +138,7 @@ describe('the ends of journals', () => {
     expect(store.commit([putHost('pve1')], [])).toEqual({ ok: true })
   })
 
-  test('wait in memory while the disk cannot be written, with what comes meanwhile after them', () => {
+  test('journal tails are buffered in order while the disk is not writable', () => {
     const { tails } = store
     tails.add(PVE1, 'a', lines(0, 2))
     tails.see(seen({ seenMs: 1 }))
@@ -161,7 +161,7 @@ describe('the ends of journals', () => {
     expect(again.kernelLines('pve1', 0)?.map(({ text }) => text)).toEqual(['one', 'two'])
   })
 
-  test('go on where a row is damaged, and after the store is closed', () => {
+  test('journal tails keep working with a damaged row and after the store is closed', () => {
     const { tails } = store
     tails.judge(reboot(1))
     tails.judge(reboot(2))
@@ -181,7 +181,7 @@ describe('the ends of journals', () => {
     expect(store.tails.seen(PVE1)).toBeUndefined()
   })
 
-  test('are in memory where there is no store', () => {
+  test('journal tails are kept in memory if there is no store', () => {
     const { tails } = unavailableStore('x', { ok: false, code: 'full', sentence: 'The disk is full.' })
     tails.add(PVE1, 'a', ['x'])
     expect(tails.tail(PVE1, 'a')).toEqual(['x'])
@@ -192,7 +192,7 @@ describe('the ends of journals', () => {
   })
 })
 
-test('on disk and in memory are the same, whenever what is written', () => {
+test('the tails on disk and in memory agree regardless of when they are flushed', () => {
   const node = fc.constantFrom(PVE1, PVE2)
   const step = fc.oneof(
     fc.record({ do: fc.constant('add' as const), node, boot: fc.constantFrom('a', 'b'), n: fc.nat(3) }),
@@ -230,7 +230,7 @@ test('on disk and in memory are the same, whenever what is written', () => {
   )
 })
 
-test('the newest lines are those that fit', () => {
+test('trimming keeps the newest lines that fit', () => {
   expect(newest(['a', 'bb', 'ccc'], { lines: 9, characters: 5 })).toEqual(['bb', 'ccc'])
   expect(newest(['a', 'bb', 'ccc'], { lines: 1, characters: 5 })).toEqual(['ccc'])
   expect(newest(['aaaa'], { lines: 1, characters: 3 })).toEqual([])

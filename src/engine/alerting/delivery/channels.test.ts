@@ -6,7 +6,7 @@ import { alertUpdate, channelPolicy, HOUR, MINUTE, receiverPolicy } from '../../
 const CHANNELS = [channelPolicy('chat'), channelPolicy('mail')]
 const BOTH = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat', 'mail']] })] }
 
-/** Every try of a channel, in minutes since the first. */
+/** Returns the time of every attempt on a channel, in minutes since the first. */
 function triesOf(bench: AlertBench, name = 'chat'): number[] {
   const times: number[] = []
   const channel = bench.channel(name)
@@ -20,13 +20,13 @@ function triesOf(bench: AlertBench, name = 'chat'): number[] {
 const gaps = (times: readonly number[]) => times.slice(1).map((time, index) => time - (times[index] ?? 0))
 
 describe('a channel that fails', () => {
-  test('is tried again less and less often, until it takes the message', async () => {
+  test('a failing channel is retried with increasing delays until it accepts the message', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     const times = triesOf(bench)
     await bench.take(alertUpdate('HostDown'))
     await bench.pass(HOUR)
-    // Every third time another message would go first.
+    // On every third attempt, another message would go first.
     expect(gaps(times)).toEqual([
       5_000, 10_000, 35_000, 40_000, 80_000, 175_000, 320_000, 600_000, 615_000, 600_000, 600_000,
     ])
@@ -37,7 +37,7 @@ describe('a channel that fails', () => {
     await bench.stop()
   })
 
-  test('is asked when it said that it may be, not before', async () => {
+  test('a channel is not retried before the time that it requested', async () => {
     const bench = await new AlertBench().start()
     let refusals = 2
     bench.channel('chat').answer = () => {
@@ -54,7 +54,7 @@ describe('a channel that fails', () => {
     await bench.stop()
   })
 
-  test('is tried at once for something urgent, though it waits to be tried again', async () => {
+  test('an urgent message interrupts the retry backoff of a channel', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('Disk', { severity: 'warning' }))
@@ -66,7 +66,7 @@ describe('a channel that fails', () => {
     await bench.stop()
   })
 
-  test('is remembered as failing by the next process, and what it asked for is, too', async () => {
+  test('the failure and the requested backoff of a channel survive a restart', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('rate-limited', { retryAfterMs: 30 * MINUTE })
     await bench.take(alertUpdate('HostDown'))
@@ -84,7 +84,7 @@ describe('a channel that fails', () => {
   })
 
   test.each(['hangs', 'throws', 'never answers, though it is asked to give up'])(
-    'and %s keeps no other waiting',
+    'a channel that %s does not delay other channels',
     async (how) => {
       const bench = await new AlertBench({ policy: BOTH }).start()
       bench.channel('chat').answer = (_, signal) => {
@@ -112,7 +112,7 @@ describe('a channel that fails', () => {
     },
   )
 
-  test('with one message does not keep the others', async () => {
+  test('one failing message does not block the other messages of its channel', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = ({ message }) =>
       message.title.startsWith('Poison') ? refusedWith('server-error') : undefined
@@ -125,7 +125,7 @@ describe('a channel that fails', () => {
 })
 
 describe('a message', () => {
-  test('whose rich form is refused goes as plain text, and then to the dead letters', async () => {
+  test('a message whose formatting is rejected is retried as plain text and then becomes a dead letter', async () => {
     const bench = await new AlertBench().start()
     const { answer } = bench.channel('chat')
     bench.channel('chat').answer = ({ plain }) => (plain ? undefined : refusedWith('rejected', { advice: 'plain' }))
@@ -139,7 +139,7 @@ describe('a message', () => {
     await bench.stop()
   })
 
-  test('that is not delivered for three days is a dead letter, and can be sent again', async () => {
+  test('a message that is undelivered for three days becomes a dead letter and can be replayed', async () => {
     const bench = await new AlertBench({ policy: { expireAfterMs: 72 * HOUR } }).start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
@@ -166,7 +166,7 @@ describe('a message', () => {
     await bench.stop()
   })
 
-  test('replayed by its number or its channel leaves the other letters', async () => {
+  test('replaying by ID or channel leaves the other dead letters alone', async () => {
     const bench = await new AlertBench({ policy: BOTH }).start()
     for (const name of ['chat', 'mail'])
       bench.channel(name).answer = () => refusedWith('not-found', { advice: 'never' })
@@ -183,7 +183,7 @@ describe('a message', () => {
     await bench.stop()
   })
 
-  test('reports what fired and was over while its channel was down, in one', async () => {
+  test('an alert that fired and was resolved while its channel was down is reported in one message', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs, severity: 'warning' }))
@@ -205,7 +205,7 @@ describe('a message', () => {
     await bench.stop()
   })
 
-  test('that left in part is sent to its end as it was begun, before anything else of the same', async () => {
+  test('a partly sent message is completed unchanged before any other message about the same alert', async () => {
     const bench = await new AlertBench({ policy: { groupBy: [] } }).start()
     bench.channel('chat').answer = ({ progress }) =>
       progress === undefined
@@ -225,7 +225,7 @@ describe('a message', () => {
     await bench.stop()
   })
 
-  test('that is urgent goes first', async () => {
+  test('an urgent message is sent first', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('Old', { severity: 'warning', labels: { n: '1' } }))
@@ -239,7 +239,7 @@ describe('a message', () => {
     await bench.stop()
   })
 
-  test('leaves no faster than its channel lets it', async () => {
+  test('messages are sent no faster than the rate limit of their channel', async () => {
     const slow = channelPolicy('chat', { rate: { burst: 2, refillMs: 5_000 } })
     const bench = await new AlertBench({ policy: { channels: [slow] } }).start()
     const times = triesOf(bench)
@@ -250,7 +250,7 @@ describe('a message', () => {
   })
 })
 
-describe('a message that some of those behind a channel have', () => {
+describe('a partly delivered message', () => {
   const partly = async () => {
     const bench = await new AlertBench().start()
     let left = 3
@@ -262,7 +262,7 @@ describe('a message that some of those behind a channel have', () => {
     return bench
   }
 
-  test('is delivered, and goes to the others alone, less and less often', async () => {
+  test('a partly delivered message is retried only for the remaining recipients, with increasing delays', async () => {
     const bench = await partly()
     expect(bench.path.status().channels[0]).toMatchObject({ queued: 1, dead: 0 })
     const times = triesOf(bench)
@@ -278,7 +278,7 @@ describe('a message that some of those behind a channel have', () => {
     await bench.stop()
   })
 
-  test('keeps neither its channel nor its end waiting, and takes no further step', async () => {
+  test('a partly delivered message delays neither its channel nor its resolution, and does not escalate', async () => {
     const bench = await partly()
     bench.channel('chat').answer = ({ progress }) =>
       progress === undefined ? undefined : { ok: true, rest: '["ben"]' }
@@ -295,7 +295,7 @@ describe('a message that some of those behind a channel have', () => {
   })
 })
 
-test('messages about one alert stay in one thread, also when others join', async () => {
+test('messages about one alert stay in one thread when other alerts join', async () => {
   const bench = await new AlertBench({ policy: { groupBy: [] } }).start()
   await bench.take(alertUpdate('A'), alertUpdate('B'))
   await bench.take(alertUpdate('B', { status: 'resolved' }))

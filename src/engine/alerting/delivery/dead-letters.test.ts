@@ -24,7 +24,7 @@ test('a dead letter of a channel named none is reported like any other', async (
   expect(observed).toContainEqual(expect.objectContaining({ code: 'dead-letter', channel: 'none' }))
 })
 
-test('more than a page of dead letters of a channel named none outlive a restart', async () => {
+test('more than a page of dead letters of a channel named none survive a restart', async () => {
   const { store, clock } = await refusedByNone(60)
   const next = await new AlertBench({ policy: NAMED_NONE, store, clock }).start()
   await next.pass(1_000)
@@ -32,11 +32,11 @@ test('more than a page of dead letters of a channel named none outlive a restart
   await next.stop()
 })
 
-test('a first channel named none gets all that fired while there was no channel', async () => {
+test('a first channel named none receives all alerts that fired while there was no channel', async () => {
   const bench = await new AlertBench({ policy: NO_CHANNELS }).start()
   for (let index = 0; index < 60; index += 1) await bench.take(alertUpdate(`Alert${index}`))
   expect(deadLetters(bench)).toHaveLength(60)
-  // Stored letters are recognised by this.
+  // Stored dead letters are recognized by this text.
   expect(deadLetters(bench)[0]?.lastError?.sentence).toBe('No channel of the receiver all is configured.')
   expect(bench.observed.map(({ code }) => code)).not.toContain('dead-letter')
   await bench.stop()

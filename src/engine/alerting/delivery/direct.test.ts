@@ -8,7 +8,7 @@ const CHANNELS = [channelPolicy('chat'), channelPolicy('mail'), channelPolicy('s
 const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat'], ['mail']] })] }
 
 describe('while the state cannot be written', () => {
-  test('alerts of ours are sent from memory, and not a second time afterwards', async () => {
+  test('while the store is not writable, own alerts are sent from memory and not repeated afterwards', async () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     bench.store.full = true
     const alert = alertUpdate('StoreUnavailable', { startsMs: bench.wallMs })
@@ -25,13 +25,13 @@ describe('while the state cannot be written', () => {
     expect(bench.story('StoreUnavailable')).toContain(
       'sent: It was delivered by chat while the state could not be written.',
     )
-    // Its end is sent like any other.
+    // The resolution is sent through the regular path.
     await bench.take({ ...alert, status: 'resolved' })
     expect(bench.channel('chat').received).toEqual(['firing StoreUnavailable', 'resolved StoreUnavailable'])
     await bench.stop()
   })
 
-  test('a channel that fails is tried a few times, and what it was not sent is left to the state', async () => {
+  test('a direct delivery is retried a few times and then left to the regular path', async () => {
     const bench = await new AlertBench().start()
     bench.store.full = true
     bench.channel('chat').answer = () => refusedWith('unreachable')
@@ -48,7 +48,7 @@ describe('while the state cannot be written', () => {
     await bench.stop()
   })
 
-  test('nothing in memory grows for ever', async () => {
+  test('direct deliveries use a bounded amount of memory', async () => {
     const bench = await new AlertBench().start()
     bench.store.full = true
     bench.channel('chat').answer = () => refusedWith('unreachable')
@@ -61,7 +61,7 @@ describe('while the state cannot be written', () => {
     await bench.stop()
   })
 
-  test('what was sent and could not be noted is noted before anything else is sent', async () => {
+  test('a result that could not be stored is recorded before anything else is sent', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => {
       bench.store.full = true
@@ -78,7 +78,7 @@ describe('while the state cannot be written', () => {
     await bench.stop()
   })
 
-  test('a start waits until it can be', async () => {
+  test('the alert path waits at startup until the store is writable', async () => {
     const store = new MemoryAlertStore()
     store.full = true
     const bench = await new AlertBench({ store }).start()

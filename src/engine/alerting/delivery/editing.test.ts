@@ -10,7 +10,7 @@ describe('a channel that can edit', () => {
     return bench.start()
   }
 
-  test('changes its message when the alert is over', async () => {
+  test('a message is edited when its alert is resolved', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown'))
     await bench.take(alertUpdate('HostDown', { status: 'resolved' }))
@@ -21,7 +21,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('posts a new message for what gets louder, and changes that one from then on', async () => {
+  test('a rise in severity posts a new message, which receives the later edits', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown', { severity: 'warning' }))
     await bench.take(alertUpdate('HostDown'))
@@ -30,7 +30,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('posts the end of one of several as a new message', async () => {
+  test('the resolution of one of several alerts is posted as a new message', async () => {
     const bench = await site()
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     await bench.take(alertUpdate('A', { status: 'resolved' }))
@@ -42,12 +42,12 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('changes in the end all that still say that it fires', async () => {
+  test('resolving an alert edits every message that still shows it as firing', async () => {
     const bench = await site()
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     await bench.take(alertUpdate('A', { status: 'resolved' }))
     await bench.pass(MINUTE)
-    // Reminded of B every four hours.
+    // A reminder for B is sent every four hours.
     await bench.pass(9 * HOUR)
     await bench.take(alertUpdate('B', { status: 'resolved' }))
     await bench.pass(MINUTE)
@@ -62,7 +62,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('posts again where the message is gone', async () => {
+  test('a new message is posted if the one to edit is gone', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown'))
     bench.channel('chat').answer = ({ edit }) =>
@@ -72,7 +72,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('shows notes, acknowledgements and what got quieter, all in one edit', async () => {
+  test('notes, acknowledgements and lowered severities are combined into one edit', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' } }))
     const note = { kind: 'note' as const, host: 'pve1', code: 'x', sentence: 'Its power is cut.', atMs: 1 }
@@ -93,7 +93,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('changes a message with all that it shows', async () => {
+  test('an edit includes all alerts of the message', async () => {
     const bench = await site()
     await bench.take(alertUpdate('A', { labels: { host: 'pve1' } }), alertUpdate('B'))
     await bench.take({ kind: 'note', host: 'pve1', code: 'x', sentence: 'Something.', atMs: 1 })
@@ -105,7 +105,7 @@ describe('a channel that can edit', () => {
     await bench.stop()
   })
 
-  test('shows the end of what was silenced after it was sent', async () => {
+  test('an alert that was silenced after it was sent is still shown as resolved', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' } }))
     bench.path.silence({ matchers: ['host=pve1'], forMs: HOUR, by: 'anna', comment: '' })
@@ -118,7 +118,7 @@ describe('a channel that can edit', () => {
   })
 })
 
-describe('a channel that can only take its messages back', () => {
+describe('a channel that can only withdraw messages', () => {
   const site = async () => {
     const bench = new AlertBench({ policy: { groupBy: [] } })
     bench.channel('chat').edits = 'end'
@@ -127,7 +127,7 @@ describe('a channel that can only take its messages back', () => {
   const asked = (bench: AlertBench) =>
     bench.channel('chat').requests.map(({ message, edit, update = false }) => [message.status, edit, update])
 
-  test('is asked to with the end, and not for a mere change', async () => {
+  test('a message is withdrawn when its alert is resolved, but not for other changes', async () => {
     const bench = await site()
     await bench.take(alertUpdate('HostDown', { labels: { host: 'pve1' } }))
     await bench.take({ kind: 'note', host: 'pve1', code: 'x', sentence: 'Something.', atMs: 1 })
@@ -141,7 +141,7 @@ describe('a channel that can only take its messages back', () => {
     await bench.stop()
   })
 
-  test('is asked to as soon as all alerts of a message are acknowledged', async () => {
+  test('a message is withdrawn as soon as all its alerts are acknowledged', async () => {
     const bench = await site()
     await bench.take(alertUpdate('A'), alertUpdate('B'))
     bench.path.acknowledge(1, 'anna', '')

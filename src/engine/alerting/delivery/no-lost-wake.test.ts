@@ -2,10 +2,13 @@ import { expect, test } from 'vitest'
 import { AlertBench } from '../../testing/alert-bench.ts'
 import { alertUpdate } from '../../testing/alert-samples.ts'
 
-/** Turns of the microtask queue between a channel's answer and the next alert: far more than a settled call takes. */
+/**
+ * The number of microtasks between a channel's response and the next alert, which is far more than finishing a call
+ * takes.
+ */
 const MAX_MICROTASKS = 60
 
-test('an alert that comes at any moment around the end of a message is sent at once', async () => {
+test('an alert that arrives just as a delivery finishes is sent at once', async () => {
   const late: number[] = []
   for (let turns = 0; turns < MAX_MICROTASKS; turns += 1) {
     const bench = await new AlertBench().start()

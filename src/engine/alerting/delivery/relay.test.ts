@@ -7,7 +7,7 @@ import { alertUpdate, HOUR, MINUTE } from '../../testing/alert-samples.ts'
 const NO_ANSWER: RelayAnswer = { ok: false, code: 'unreachable', sentence: 'no' }
 const hooked = (name: string, more = {}) => alertUpdate(name, { source: 'alertmanager', ...more })
 
-/** The other relay, as a test wants it to answer. */
+/** A fake of the other relay, which responds as the test specifies. */
 class Peer implements RelayPeer {
   asked: string[][] = []
   answer: (keys: readonly string[]) => RelayAnswer | Promise<RelayAnswer> = () => NO_ANSWER
@@ -25,7 +25,7 @@ const all = (state: 'delivered' | 'held' | 'unknown') => (keys: readonly string[
 const second = { relayWaitMs: 30_000 }
 
 describe('the second relay', () => {
-  test('drops what the first has delivered, and notes it', async () => {
+  test('the second relay drops an event that the first has delivered, and records that', async () => {
     const peer = new Peer()
     peer.answer = all('delivered')
     const bench = await new AlertBench({ peer, policy: second }).start()
@@ -35,7 +35,7 @@ describe('the second relay', () => {
     expect(peer.asked).toEqual([[expect.stringMatching(/^[0-9a-f]{16}:firing:1000$/)]])
     expect(bench.story('HostDown')).toContain('sent: The other relay has delivered it (firing).')
     expect(bench.path.list({ limit: 9 })).toMatchObject([{ told: true }])
-    // Its end is another fact.
+    // The resolution is a separate event.
     peer.answer = all('unknown')
     await bench.take(hooked('HostDown', { status: 'resolved' }))
     await bench.pass(MINUTE)
@@ -50,7 +50,7 @@ describe('the second relay', () => {
     ['hangs', () => new Promise(() => undefined)],
     ['fails', () => Promise.reject(new TypeError('x'))],
     ['answers nonsense', () => ({ ok: true, states: {} })],
-  ])('delivers what the first %s, after its time', async (_, answer) => {
+  ])('after its wait, the second relay delivers an event that the first %s', async (_, answer) => {
     const peer = new Peer()
     peer.answer = answer
     const bench = await new AlertBench({ peer, policy: second }).start()
@@ -62,7 +62,7 @@ describe('the second relay', () => {
     await bench.stop()
   })
 
-  test('does not ask one that is not responding again and again', async () => {
+  test('the second relay does not keep querying an unresponsive peer', async () => {
     const peer = new Peer()
     const bench = await new AlertBench({ peer, policy: second }).start()
     for (let index = 0; index < 20; index += 1) await bench.take(hooked(`Alert${index}`))
@@ -72,7 +72,7 @@ describe('the second relay', () => {
     await bench.stop()
   })
 
-  test('keeps nothing of ours waiting, while it waits for an answer', async () => {
+  test('own alerts are not delayed by a pending query to the other relay', async () => {
     const peer = new Peer()
     peer.answer = () => new Promise(() => undefined)
     const bench = await new AlertBench({ peer, policy: second }).start()
@@ -83,7 +83,7 @@ describe('the second relay', () => {
     await bench.stop()
   })
 
-  test('asks in the morning about what waited for it', async () => {
+  test('the second relay queries its peer about held events when quiet hours end', async () => {
     const peer = new Peer()
     peer.answer = all('delivered')
     const quietHours = { fromMinute: 22 * 60, toMinute: 7 * 60 }
@@ -95,7 +95,7 @@ describe('the second relay', () => {
     await bench.stop()
   })
 
-  test('reminds by the same key as the first', async () => {
+  test('both relays use the same key for a reminder', async () => {
     const peer = new Peer()
     peer.answer = all('delivered')
     const bench = await new AlertBench({ peer, policy: { ...second, remindEveryMs: 4 * HOUR } }).start()
@@ -109,7 +109,7 @@ describe('the second relay', () => {
 })
 
 describe('a relay that was down, or whose channel was', () => {
-  test('asks before it delivers what is old, and leaves what the other delivered', async () => {
+  test('a relay queries its peer before an old delivery and skips what the peer has delivered', async () => {
     const peer = new Peer()
     const bench = await new AlertBench({ peer }).start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
@@ -124,7 +124,7 @@ describe('a relay that was down, or whose channel was', () => {
     await bench.stop()
   })
 
-  test('delivers what the other does not know, in the same message less what it delivered', async () => {
+  test('a relay delivers the rest of a message without the events that its peer has delivered', async () => {
     const peer = new Peer()
     const bench = await new AlertBench({ peer, policy: { groupBy: [] } }).start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
@@ -141,7 +141,7 @@ describe('a relay that was down, or whose channel was', () => {
   })
 })
 
-test('the other relay learns where events stand', async () => {
+test('the other relay can query the delivery state of events', async () => {
   const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
   await bench.take(hooked('HostDown'))
   const key = `${bench.incident('HostDown').fingerprint}:firing:1000`
@@ -153,7 +153,7 @@ test('the other relay learns where events stand', async () => {
   await bench.stop()
 })
 
-test('two relays deliver a hook once, while both live', async () => {
+test('two running relays deliver a webhook alert only once', async () => {
   const clock = new BenchClock()
   const first: { bench?: AlertBench } = {}
   const askFirst: RelayPeer = {

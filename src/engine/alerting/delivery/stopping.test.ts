@@ -3,7 +3,7 @@ import { AlertBench } from '../../testing/alert-bench.ts'
 import { alertUpdate } from '../../testing/alert-samples.ts'
 
 describe('a process that ends', () => {
-  test('lets the message that is under way arrive, and sends no further one', async () => {
+  test('stopping completes the message in flight and sends no further one', async () => {
     const bench = await new AlertBench().start()
     let arrive: () => void = () => undefined
     bench.channel('chat').answer = () => new Promise((resolve) => (arrive = () => resolve(undefined)))
@@ -21,7 +21,7 @@ describe('a process that ends', () => {
     await next.stop()
   })
 
-  test('gives up the message after its time, and the next process sends it', async () => {
+  test('stopping abandons a message after the timeout, and the next process sends it', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => new Promise(() => undefined)
     await bench.take(alertUpdate('HostDown'))
@@ -33,7 +33,7 @@ describe('a process that ends', () => {
     await next.stop()
   })
 
-  test('waits only some seconds for a service that is not responding, and says which', async () => {
+  test('stopping waits only a few seconds for an unresponsive service and logs its name', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => new Promise(() => undefined)
     await bench.take(alertUpdate('HostDown'))
@@ -44,7 +44,7 @@ describe('a process that ends', () => {
     expect(bench.logged.at(-1)).toContain('No reply from chat')
   })
 
-  test('without a word leaves what it was sending to the next', async () => {
+  test('after a crash, the next process sends the message that was in flight', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => new Promise(() => undefined)
     await bench.take(alertUpdate('HostDown'))

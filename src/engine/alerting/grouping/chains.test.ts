@@ -17,7 +17,7 @@ function bench(more: Parameters<typeof receiverPolicy>[1] = {}, options: BenchOp
 const counts = (of: AlertBench) => ['chat', 'mail', 'phone'].map((name) => of.channel(name).received.length)
 
 describe('a chain', () => {
-  test('ends with the channel that has it', async () => {
+  test('escalation ends at the channel that delivers the message', async () => {
     const site = await bench()
     await site.take(alertUpdate('HostDown'))
     await site.pass(HOUR)
@@ -25,7 +25,7 @@ describe('a chain', () => {
     await site.stop()
   })
 
-  test('goes on, step by step, while nobody has confirmed it', async () => {
+  test('escalation continues step by step until a delivery is confirmed', async () => {
     const site = await bench()
     site.channel('chat').answer = () => refusedWith('unreachable')
     site.channel('mail').answer = () => refusedWith('server-error')
@@ -41,7 +41,7 @@ describe('a chain', () => {
     await site.stop()
   })
 
-  test('takes the next step at once where the message is refused permanently', async () => {
+  test('a permanent rejection escalates to the next step at once', async () => {
     const site = await bench()
     site.channel('chat').answer = () => refusedWith('not-found', { advice: 'never' })
     await site.take(alertUpdate('HostDown'))
@@ -52,14 +52,14 @@ describe('a chain', () => {
     await site.stop()
   })
 
-  test('begins everywhere for what is critical, where that is wanted', async () => {
+  test('a critical alert starts on all steps if that is configured', async () => {
     const site = await bench({ criticalAllAtOnce: true })
     await site.take(alertUpdate('HostDown'), alertUpdate('Disk', { severity: 'warning' }))
     expect(counts(site)).toEqual([2, 1, 1])
     await site.stop()
   })
 
-  test('of an emergency is every channel of everybody, at once, once each', async () => {
+  test('an emergency goes to every channel of every receiver immediately and only once', async () => {
     const receivers = [
       receiverPolicy('all', { chain: [['chat'], ['mail']] }),
       receiverPolicy('other', { chain: [['mail'], ['phone']] }),
@@ -70,7 +70,7 @@ describe('a chain', () => {
     await site.stop()
   })
 
-  test('sends the end to as many as were notified of the begin', async () => {
+  test('a resolution goes to every channel that was notified of the alert', async () => {
     const site = await bench()
     site.channel('chat').answer = () => refusedWith('unreachable')
     await site.take(alertUpdate('HostDown'))
@@ -79,7 +79,7 @@ describe('a chain', () => {
     await site.pass(MINUTE)
     expect(site.channel('mail').received).toEqual(['firing HostDown', 'resolved HostDown'])
     expect(counts(site)).toEqual([0, 2, 0])
-    // And once the first works again, one message says it all.
+    // Once the first channel works again, one message covers both events.
     site.channel('chat').answer = () => undefined
     await site.pass(20 * MINUTE)
     expect(site.channel('chat').taken).toMatchObject([
@@ -88,7 +88,7 @@ describe('a chain', () => {
     await site.stop()
   })
 
-  test('that is about something over by now does not send its begin and its end in turn', async () => {
+  test('an alert that is already resolved does not escalate as two separate messages', async () => {
     const site = await bench()
     site.channel('chat').answer = () => refusedWith('unreachable')
     await site.take(alertUpdate('HostDown', { severity: 'warning' }))
@@ -101,7 +101,7 @@ describe('a chain', () => {
     await site.stop()
   })
 
-  test('that two receivers share gives a channel an alert once, and is confirmed for both', async () => {
+  test('a channel that two receivers share gets an alert once, which confirms it for both', async () => {
     const receivers = [
       receiverPolicy('all', { chain: [['chat']] }),
       receiverPolicy('other', { chain: [['chat'], ['phone']] }),
@@ -119,8 +119,8 @@ describe('a chain', () => {
   })
 })
 
-describe('a chain that waits for a person', () => {
-  test('goes on until one has it', async () => {
+describe('a chain that waits for an acknowledgement', () => {
+  test('escalation continues until the alert is acknowledged', async () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('HostDown'))
     await site.pass(6 * MINUTE)
@@ -134,7 +134,7 @@ describe('a chain that waits for a person', () => {
     await site.stop()
   })
 
-  test('goes to its end where none comes', async () => {
+  test('escalation reaches the last step if the alert is never acknowledged', async () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('HostDown'))
     await site.pass(HOUR)
@@ -142,7 +142,7 @@ describe('a chain that waits for a person', () => {
     await site.stop()
   })
 
-  test('ends when the alert does, and an end waits for nobody', async () => {
+  test('escalation stops when the alert is resolved, and the resolution needs no acknowledgement', async () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('HostDown'))
     await site.take(alertUpdate('HostDown', { status: 'resolved' }))
@@ -151,7 +151,7 @@ describe('a chain that waits for a person', () => {
     await site.stop()
   })
 
-  test('waits for nobody about a notice', async () => {
+  test('a notice needs no acknowledgement', async () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('CycleDone', { status: 'notice' }))
     await site.pass(HOUR)
@@ -159,7 +159,7 @@ describe('a chain that waits for a person', () => {
     await site.stop()
   })
 
-  test('begins again when the alert gets louder', async () => {
+  test('escalation restarts when the severity of the alert rises', async () => {
     const site = await bench({ until: 'acknowledged' })
     await site.take(alertUpdate('HostDown', { severity: 'warning' }))
     site.path.acknowledge(site.incident('HostDown').id, 'anna', '')
@@ -171,7 +171,7 @@ describe('a chain that waits for a person', () => {
 })
 
 describe('an acknowledgement', () => {
-  test('is refused where there is nothing to acknowledge', async () => {
+  test('an acknowledgement is refused if there is nothing to acknowledge', async () => {
     const site = await bench()
     await site.take(alertUpdate('HostDown'))
     const { id } = site.incident('HostDown')
@@ -185,7 +185,7 @@ describe('an acknowledgement', () => {
     await site.stop()
   })
 
-  test('ends reminders, which come at their multiples until then', async () => {
+  test('reminders are sent at their interval until the alert is acknowledged', async () => {
     const site = await bench({}, { policy: { remindEveryMs: 4 * HOUR } })
     await site.take(alertUpdate('HostDown', { startsMs: site.wallMs }))
     await site.pass(9 * HOUR)
@@ -196,7 +196,7 @@ describe('an acknowledgement', () => {
     await site.stop()
   })
 
-  test('nobody is reminded of what has reached nobody yet', async () => {
+  test('no reminder is sent for an alert that has not been delivered yet', async () => {
     const site = await bench({}, { policy: { remindEveryMs: 4 * HOUR } })
     for (const name of ['chat', 'mail', 'phone']) site.channel(name).answer = () => refusedWith('unreachable')
     await site.take(alertUpdate('HostDown', { startsMs: site.wallMs }))

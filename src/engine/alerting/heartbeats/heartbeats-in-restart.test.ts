@@ -6,7 +6,7 @@ import { Watch } from './testing/watch.ts'
 const MINUTE = 60_000
 
 describe('a restart', () => {
-  test('of ours pages nobody for our own absence', async () => {
+  test('heartbeats that were missed during a restart of the watchdog raise no alert', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.switch.close()
@@ -20,7 +20,7 @@ describe('a restart', () => {
     await watch.switch.close()
   })
 
-  test('by a crash loses neither the period nor who is missing, and reports it no second time', async () => {
+  test('learned periods and missing senders survive a crash and are not reported twice', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.pass(5 * MINUTE)
@@ -37,7 +37,7 @@ describe('a restart', () => {
     await watch.switch.close()
   })
 
-  test('in a loop does not put off for ever that somebody was never heard of', async () => {
+  test('a restart loop does not postpone the alert for a sender that never sent a heartbeat', async () => {
     const watch = new Watch({ name: 'site' })
     for (let start = 0; start < 3; start += 1) {
       await watch.clock.pass(UNKNOWN_PERIOD_MS)
@@ -48,7 +48,7 @@ describe('a restart', () => {
     await watch.switch.close()
   })
 
-  test('hands over what the last process decided and could not', async () => {
+  test('alerts that the previous process could not emit are emitted after a restart', async () => {
     const watch = new Watch({ name: 'site' })
     watch.accepts = async () => ({ ok: false, code: 'full', sentence: 'the disk is full' })
     await watch.beats('site', 10, MINUTE)
@@ -66,7 +66,7 @@ describe('a restart', () => {
     await watch.switch.close()
   })
 
-  test('with rows of another form starts afresh', async () => {
+  test('stored heartbeat rows in another format are ignored', async () => {
     const watch = new Watch({ name: 'site' })
     for (const value of [1, null, [], { name: 'site' }, { name: 'other', since: {}, intervalsMs: [], owed: [] }]) {
       watch.disk.put('site', value)
@@ -77,8 +77,8 @@ describe('a restart', () => {
   })
 })
 
-describe('a disk that takes nothing', () => {
-  test('is given what it owes as soon as it takes something', async () => {
+describe('an unwritable disk', () => {
+  test('pending heartbeat rows are written as soon as the disk recovers', async () => {
     const watch = new Watch({ name: 'site' })
     watch.disk.writable = false
     watch.beat('site', { well: false, reasons: ['x'] })
@@ -91,7 +91,7 @@ describe('a disk that takes nothing', () => {
     await watch.switch.close()
   })
 
-  test('costs no alert', async () => {
+  test('no heartbeat alert is lost while the disk is unwritable', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     watch.disk.writable = false
@@ -106,7 +106,7 @@ describe('a disk that takes nothing', () => {
     await watch.switch.close()
   })
 
-  test('nor does a hand-over that breaks, or that does not end while more is decided', async () => {
+  test('no heartbeat alert is lost if emitting it throws or is slow', async () => {
     const watch = new Watch({ name: 'a' }, { name: 'b' })
     let take: (outcome: CommitOutcome) => void = () => {}
     watch.accepts = () => new Promise((resolve) => (take = resolve))

@@ -23,7 +23,7 @@ function alertOf(labels: Record<string, string>, more: Partial<AlertUpdate> = {}
 }
 
 describe('a sender', () => {
-  test('whose heartbeats stop is reported, and again when it is back', async () => {
+  test('a sender is reported when its heartbeats stop and again when they resume', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     expect(watch.switch.status()).toMatchObject([{ name: 'site', state: 'well', periodMs: MINUTE }])
@@ -40,7 +40,7 @@ describe('a sender', () => {
     await watch.switch.close()
   })
 
-  test('that is ill is reported at once', async () => {
+  test('a sender that reports itself unhealthy raises an alert at once', async () => {
     const watch = new Watch({ name: 'site', severity: 'warning' })
     expect(watch.beat('site', { well: false, reasons: ['The outbox is stuck.'] })).toEqual({
       ok: true,
@@ -57,14 +57,14 @@ describe('a sender', () => {
     await watch.switch.close()
   })
 
-  test('that nobody expects is not known', async () => {
+  test('a heartbeat from an unexpected sender is ignored', async () => {
     const watch = new Watch({ name: 'site' })
     expect(watch.beat('other')).toBeUndefined()
     expect(watch.switch.status()).toHaveLength(1)
     await watch.switch.close()
   })
 
-  test('does not keep the others: each has its own time', async () => {
+  test('each sender has its own independent deadline', async () => {
     const watch = new Watch({ name: 'a', everyMs: MINUTE }, { name: 'b', everyMs: 10 * MINUTE }, { name: 'c' })
     watch.beat('a')
     watch.beat('b')
@@ -84,7 +84,7 @@ describe("Alertmanager's Watchdog", () => {
   const WATCHDOG = { alertname: 'Watchdog', cluster: 'a' }
   const take = (watch: Watch, update: AlertUpdate) => watch.switch.takesAlert(update, watch.clock.now().wallMs)
 
-  test('is a sign of life, and no alert', async () => {
+  test('the Watchdog alert counts as a heartbeat and is not forwarded', async () => {
     const watch = new Watch(expectation)
     expect(take(watch, alertOf(WATCHDOG))).toBe(true)
     expect(take(watch, alertOf({ ...WATCHDOG, cluster: 'c' }))).toBe(false)
@@ -96,7 +96,7 @@ describe("Alertmanager's Watchdog", () => {
     await watch.switch.close()
   })
 
-  test('from two replicas, at every second group interval, is missed in its own time', async () => {
+  test('a Watchdog alert from two replicas at every second group interval is reported missing at the right time', async () => {
     const watch = new Watch(expectation)
     for (let beat = 0; beat < 6; beat += 1) {
       take(watch, alertOf(WATCHDOG))
@@ -112,7 +112,7 @@ describe("Alertmanager's Watchdog", () => {
     await watch.switch.close()
   })
 
-  test('that is resolved means that Prometheus has stopped', async () => {
+  test('a resolved Watchdog alert means that Prometheus has stopped', async () => {
     const watch = new Watch(expectation)
     take(watch, alertOf(WATCHDOG))
     expect(take(watch, alertOf(WATCHDOG, { status: 'resolved' }))).toBe(true)
@@ -125,7 +125,7 @@ describe("Alertmanager's Watchdog", () => {
     await watch.switch.close()
   })
 
-  test('is not taken by half a matcher', async () => {
+  test('an alert does not count as a heartbeat if only some matchers apply', async () => {
     const watch = new Watch({ name: 'prometheus', alertMatchers: ['alertname=Watchdog', 'cluster=~"("'] })
     expect(take(watch, alertOf(WATCHDOG))).toBe(false)
     await watch.switch.close()
@@ -134,7 +134,7 @@ describe("Alertmanager's Watchdog", () => {
 
 describe('clocks', () => {
   test.each([-86_400_000, 86_400_000])(
-    'a wall clock that is set by %i ms pages nobody and hides nobody',
+    'a wall clock jump of %i ms neither raises nor hides a heartbeat alert',
     async (byMs) => {
       const watch = new Watch({ name: 'site' })
       await watch.beats('site', 10, MINUTE)
@@ -148,7 +148,7 @@ describe('clocks', () => {
     },
   )
 
-  test('a process that stood still gives everybody a period', async () => {
+  test('after a stall of the process, every sender gets a full period', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.standStill(60 * MINUTE)
@@ -162,7 +162,7 @@ describe('clocks', () => {
     await watch.switch.close()
   })
 
-  test('even for less than what is allowed: the beats of that time are lost', async () => {
+  test('even a short stall restarts the grace period, because its heartbeats are lost', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     await watch.clock.standStill(100_000)
@@ -173,7 +173,7 @@ describe('clocks', () => {
     await watch.switch.close()
   })
 
-  test('a sign of life that waited in the inbox over a restart counts from when it came', async () => {
+  test('a heartbeat that waited in the inbox during a restart counts from its arrival', async () => {
     const watch = new Watch({ name: 'site' })
     await watch.beats('site', 10, MINUTE)
     const cameMs = watch.clock.now().wallMs
@@ -184,7 +184,7 @@ describe('clocks', () => {
   })
 })
 
-test('our own absences are never learned as the period of a sender, however many they are', async () => {
+test('repeated downtime of the watchdog is never learned as the period of a sender', async () => {
   const watch = new Watch({ name: 'site' })
   await watch.beats('site', 10, MINUTE)
   for (let time = 0; time < 25; time += 1) {
@@ -199,7 +199,7 @@ test('our own absences are never learned as the period of a sender, however many
 })
 
 describe('a reload', () => {
-  test('ends what fires about a sender that is expected no more, and forgets it', async () => {
+  test('removing a sender resolves its alerts and forgets it', async () => {
     const watch = new Watch({ name: 'a' }, { name: 'b' })
     watch.beat('a', { well: false, reasons: ['x'] })
     watch.beat('b')
@@ -216,7 +216,7 @@ describe('a reload', () => {
     await watch.switch.close()
   })
 
-  test('while the process was down, too', async () => {
+  test('the alerts of a sender that was removed while the process was down are resolved', async () => {
     const watch = new Watch({ name: 'a' })
     watch.beat('a', { well: false, reasons: ['x'] })
     await watch.clock.settle()
@@ -229,7 +229,7 @@ describe('a reload', () => {
   })
 })
 
-test('signs of life are written down now and then, not each of them', async () => {
+test('heartbeats are stored periodically rather than individually', async () => {
   const watch = new Watch({ name: 'site' })
   const before = watch.disk.writes
   await watch.beats('site', 600, 1_000)
@@ -238,7 +238,7 @@ test('signs of life are written down now and then, not each of them', async () =
   await watch.switch.close()
 })
 
-test('after its end it says and does nothing more', async () => {
+test('a closed heartbeat monitor reports and writes nothing', async () => {
   const watch = new Watch({ name: 'site' })
   await watch.beats('site', 10, MINUTE)
   await watch.switch.close()

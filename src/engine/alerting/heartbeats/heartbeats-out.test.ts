@@ -41,14 +41,14 @@ function setUp(proof: HealthProof, everyMs = MINUTE, maxPerMinute = MAX_PER_MINU
     health.proof = next
     out.healthMayHaveChanged()
   }
-  /** What was said as a beat, each with its second. */
+  /** Returns the heartbeats that were sent, each with its time in seconds. */
   const beats = () =>
     sender.said.filter(({ kind }) => kind === 'beat').map(({ well, atMs }) => [well, (atMs - startMs) / 1000])
   return { clock, sender, failing, health, out, become, beats, startMs }
 }
 
 describe('while the watchdog is healthy', () => {
-  test('the begin is said once, and then a heartbeat comes each minute', async () => {
+  test('the start is signalled once, followed by a heartbeat every minute', async () => {
     const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.pass(3 * MINUTE)
     expect(sender.said.map(({ kind }) => kind)).toEqual(['start', 'beat', 'beat', 'beat', 'beat'])
@@ -62,14 +62,14 @@ describe('while the watchdog is healthy', () => {
     await out.close()
   })
 
-  test('a push monitor of Uptime Kuma with the same period stays up, though a call is late, refused or lost', async () => {
+  test('an Uptime Kuma push monitor with the same period stays up if a call is late, refused or lost', async () => {
     const { callsAPeriod, maxPerMinute } = uptimeKumaDriver
     const { clock, sender, out } = setUp(HEALTHY, MINUTE / callsAPeriod, maxPerMinute)
     const heardMs: number[] = []
     let calls = 0
     sender.answer = async () => {
       calls += 1
-      // Now and then a call fails, with both of its further tries.
+      // Some heartbeats fail, including both of their retries.
       if (calls % 9 < 3) return DOWN
       await clock.sleep(3_000)
       heardMs.push(clock.now().monoMs)
@@ -81,7 +81,7 @@ describe('while the watchdog is healthy', () => {
     await out.close()
   })
 
-  test('as many come a minute as the service takes', async () => {
+  test('heartbeats are sent up to the rate limit of the service', async () => {
     const { clock, out, beats } = setUp(HEALTHY, 5_000, 30)
     await clock.pass(MINUTE)
     expect(beats()).toHaveLength(13)
@@ -89,8 +89,8 @@ describe('while the watchdog is healthy', () => {
   })
 })
 
-describe('before anything is proved', () => {
-  test('neither is reported, and the first proof is sent at once', async () => {
+describe('before the first health result', () => {
+  test('no heartbeat is sent until the first health result, which is then sent at once', async () => {
     const { clock, out, become, beats } = setUp(EARLY)
     await clock.pass(40_000)
     expect(beats()).toEqual([])
@@ -100,7 +100,7 @@ describe('before anything is proved', () => {
     await out.close()
   })
 
-  test('what is known bad is reported', async () => {
+  test('a known problem is reported even before the first full health result', async () => {
     const { clock, out, become, beats } = setUp(EARLY)
     await clock.pass(5_000)
     become(ILL)
@@ -111,7 +111,7 @@ describe('before anything is proved', () => {
 })
 
 describe('when health changes', () => {
-  test('it is reported at once, goes on at its rhythm, and is reported at once when it is over', async () => {
+  test('a health problem is reported at once, repeated at the interval, and cleared at once', async () => {
     const { clock, sender, out, become, beats } = setUp(HEALTHY)
     await clock.pass(20_000)
     become(ILL)
@@ -129,7 +129,7 @@ describe('when health changes', () => {
     await out.close()
   })
 
-  test('it is noticed within seconds though nobody said so', async () => {
+  test('a health change is noticed within seconds even if it is not signalled', async () => {
     const { clock, health, out, beats } = setUp(HEALTHY)
     await clock.pass(1_000)
     health.proof = ILL
@@ -138,7 +138,7 @@ describe('when health changes', () => {
     await out.close()
   })
 
-  test('news that come together are one, and what was over at once is none', async () => {
+  test('simultaneous health changes are reported together, and a momentary one is not reported', async () => {
     const { clock, out, become, beats } = setUp(HEALTHY)
     await clock.pass(20_000)
     for (let news = 0; news < 50; news += 1) become({ ...ILL, reasons: [`${news}`] })
@@ -151,7 +151,7 @@ describe('when health changes', () => {
     await out.close()
   })
 
-  test('while a heartbeat is on its way, it is reported after that', async () => {
+  test('a health change during a heartbeat is reported after that heartbeat', async () => {
     const { clock, sender, out, become, beats } = setUp(HEALTHY)
     sender.answer = async () => {
       await clock.sleep(5_000)
@@ -171,7 +171,7 @@ describe('when health changes', () => {
 })
 
 describe('a heartbeat that fails', () => {
-  test('is tried again a few times, reported once, and reported again when it works', async () => {
+  test('a failing heartbeat is retried, reported once, and reported again when it works', async () => {
     const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     await clock.pass(30_000)
     sender.answer = async () => DOWN
@@ -196,7 +196,7 @@ describe('a heartbeat that fails', () => {
     await out.close()
   })
 
-  test('once is no news', async () => {
+  test('a single failed attempt is not reported', async () => {
     const { clock, sender, failing, out } = setUp(HEALTHY)
     let calls = 0
     sender.answer = async () => (++calls % 2 === 0 ? DOWN : { ok: true })
@@ -205,7 +205,7 @@ describe('a heartbeat that fails', () => {
     await out.close()
   })
 
-  test('is not tried again into the next one', async () => {
+  test('a heartbeat is not retried once the next one is due', async () => {
     const { clock, sender, out, beats } = setUp(HEALTHY, 15_000)
     sender.answer = async () => {
       await clock.sleep(6_000)
@@ -217,7 +217,7 @@ describe('a heartbeat that fails', () => {
     await out.close()
   })
 
-  test('waits as long as the service wants, but for no more than five minutes', async () => {
+  test('a backoff that the service requests is honored for up to five minutes', async () => {
     const { clock, sender, out, beats } = setUp(HEALTHY)
     await clock.pass(30_000)
     sender.answer = async () => ({ ok: false, code: 'rate-limited', sentence: 'too often', retryAfterMs: 100_000 })
@@ -235,7 +235,7 @@ describe('a heartbeat that fails', () => {
     await out.close()
   })
 
-  test('by hanging costs itself and no other', async () => {
+  test('a hanging heartbeat does not affect other heartbeats', async () => {
     const { clock, sender, failing, out, beats } = setUp(HEALTHY, 2 * MINUTE)
     const other = new FakeSender('other', clock)
     out.reconfigure([
@@ -252,7 +252,7 @@ describe('a heartbeat that fails', () => {
     await out.close()
   })
 
-  test('by an internal error neither ends the others nor shows what was thrown', async () => {
+  test('an internal error in one sender neither stops the others nor reveals the exception', async () => {
     const { clock, sender, failing, out, beats } = setUp(HEALTHY)
     sender.answer = async () => {
       throw new TypeError('https://hc-ping.com/hunter2')
@@ -266,7 +266,7 @@ describe('a heartbeat that fails', () => {
   })
 })
 
-test('where silence shows it, nothing counts as sent', async () => {
+test('a skipped heartbeat does not count as sent', async () => {
   const { clock, sender, out, become } = setUp(HEALTHY)
   await clock.pass(1_000)
   const before = out.status()
@@ -277,7 +277,7 @@ test('where silence shows it, nothing counts as sent', async () => {
   await out.close()
 })
 
-test('after a standstill what looks bad is not reported before it had time to be looked at again', async () => {
+test('after a stall, bad health is not reported until it could be checked again', async () => {
   const { clock, out, health, become, beats } = setUp(HEALTHY)
   await clock.pass(30_000)
   health.proof = ILL
@@ -299,7 +299,7 @@ test('after a standstill what looks bad is not reported before it had time to be
 })
 
 describe('a reload', () => {
-  test('takes up the new ones and lets go of the old, without a flood', async () => {
+  test('a reload replaces the senders without a burst of heartbeats', async () => {
     const { clock, sender, out } = setUp(HEALTHY)
     await clock.pass(1_000)
     const again = new FakeSender('outside', clock)
@@ -307,7 +307,7 @@ describe('a reload', () => {
       out.reconfigure([{ sender: again, everyMs: MINUTE }])
       await clock.pass(1_000)
     }
-    // The first had the begin and a heartbeat of the five.
+    // The first sender used two of the five calls, for the start signal and one heartbeat.
     expect(sender.said).toHaveLength(2)
     expect(again.said.map(({ kind }) => kind)).toEqual(['beat', 'beat', 'beat'])
     out.reconfigure([])
@@ -318,7 +318,7 @@ describe('a reload', () => {
   })
 })
 
-test('its end gives up what is on its way, and says nothing more', async () => {
+test('closing aborts the heartbeat in flight and sends no more', async () => {
   const { clock, sender, out, become, beats, failing } = setUp(HEALTHY)
   await clock.pass(1_000)
   let aborted = false
@@ -339,7 +339,7 @@ test('its end gives up what is on its way, and says nothing more', async () => {
   expect(failing).toEqual([])
 })
 
-test('whatever befalls, no more than five leave in a minute, one at a time, and the last word is the truth', async () => {
+test('heartbeats are always sequential, at most five per minute, and end with the true health', async () => {
   const step = fc.record({
     afterMs: fc.integer({ min: 0, max: 20_000 }),
     well: fc.boolean(),

@@ -52,11 +52,11 @@ async function become(next: HealthProof, pings: number): Promise<void> {
   await until(() => check.pings.length === pings)
 }
 
-test('a check outside goes down with the reasons as soon as health is bad, and up again', async () => {
+test('an external check goes down with the reasons as soon as health is bad, and comes up again', async () => {
   out.start()
   await until(() => check.pings.length === 2)
   expect(check.pings.map(({ action }) => action)).toEqual(['start', 'success'])
-  // A run that was begun and never ended would take the check down after its grace time.
+  // A run that is started but never finished would take the check down after its grace time.
   expect(check).toMatchObject({ status: 'up', startedRun: undefined })
   await become({ well: false, early: false, reasons: ['The state cannot be written.'] }, 3)
   expect(check.status).toBe('down')
@@ -66,7 +66,7 @@ test('a check outside goes down with the reasons as soon as health is bad, and u
   expect(failing).toEqual([])
 })
 
-test('a ping that was lost on its way is sent again', async () => {
+test('a lost ping is sent again', async () => {
   server.mode = 'reset'
   server.modeCalls = 2
   out.start()

@@ -15,7 +15,7 @@ import { KeptStore } from './testing/kept-store.ts'
 const MINUTE = 60_000
 const HEALTHY: HealthProof = { well: true, early: false, reasons: [] }
 
-/** A watchdog as far as heartbeats go: it expects those of the other, and sends it its own. */
+/** The heartbeat parts of one watchdog, which both expects heartbeats from its peer and sends its own. */
 class Instance {
   readonly emitted: AlertUpdate[] = []
   readonly disk = new KeptStore()
@@ -75,8 +75,8 @@ function pair() {
   return { clock, a, b }
 }
 
-describe('two that watch each other', () => {
-  test('are quiet while both are healthy', async () => {
+describe('two watchdogs that monitor each other', () => {
+  test('two watchdogs raise no alert while both are healthy', async () => {
     const { clock, a, b } = pair()
     await clock.pass(60 * MINUTE)
     expect([a.received(), b.received()]).toEqual([[], []])
@@ -84,7 +84,7 @@ describe('two that watch each other', () => {
     await Promise.all([a.die(), b.die()])
   })
 
-  test('the one that is left reports that the other is missing', async () => {
+  test('the remaining watchdog reports that the other is missing', async () => {
     const { clock, a, b } = pair()
     await clock.pass(10 * MINUTE)
     await b.die()
@@ -94,7 +94,7 @@ describe('two that watch each other', () => {
     await a.die()
   })
 
-  test('the illness of one is reported by the other, which stays healthy', async () => {
+  test('an unhealthy watchdog is reported by the other, which stays healthy', async () => {
     const { clock, a, b } = pair()
     await clock.pass(10 * MINUTE)
     a.proof = { well: false, early: false, reasons: ['A critical alert has reached nobody for 11 min.'] }
@@ -116,7 +116,7 @@ describe('over a socket', () => {
   let server: Server | undefined
   afterEach(() => server?.close())
 
-  test('what one proves of itself is what the other knows', async () => {
+  test('the health of one watchdog reaches the other over a real socket', async () => {
     const clock = new ManualClock()
     const disk = new KeptStore()
     const expecting = new HeartbeatsIn({

@@ -4,7 +4,7 @@ import type { Clock } from '../../../ports/clock.ts'
 import type { Work } from '../ledger.ts'
 import { InboxSlice } from './inbox.ts'
 
-it.each([0.1, 1, 10])('what waits is read about as often as it is taken, where a row takes %d ms', (rowMs) => {
+it.each([0.1, 1, 10])('inbox rows are read about as often as they are processed when a row takes %d ms', (rowMs) => {
   const clock = { now: () => ({ wallMs: 0, bootId: 'boot', monoMs }) } as Clock
   let monoMs = 0
   let read = 0

@@ -6,7 +6,7 @@ const SILENCE = { matchers: ['host=pve1'], forMs: 2 * HOUR, by: 'anna', comment:
 const on = (host: string) => ({ labels: { host } })
 
 describe('a silence', () => {
-  test('mutes what comes, and what still fires at its end is sent then', async () => {
+  test('a silence mutes new alerts, and those still firing are sent when it ends', async () => {
     const bench = await new AlertBench().start()
     expect(bench.path.silence(SILENCE)).toMatchObject({ ok: true, code: 'silenced', id: 1 })
     await bench.take(
@@ -25,7 +25,7 @@ describe('a silence', () => {
     await bench.stop()
   })
 
-  test('mutes what fires already; that is sent again when it ends', async () => {
+  test('a silence mutes alerts that already fire, which are sent again when it ends', async () => {
     const bench = await new AlertBench({ policy: { remindEveryMs: 30 * MINUTE } }).start()
     await bench.take(alertUpdate('HostDown', { ...on('pve1'), startsMs: bench.wallMs }))
     const { id = 0 } = bench.path.silence(SILENCE)
@@ -40,7 +40,7 @@ describe('a silence', () => {
     await bench.stop()
   })
 
-  test('that comes while an alert waits for its group keeps it back', async () => {
+  test('a silence that starts during the group wait suppresses the alert', async () => {
     const bench = await new AlertBench({ policy: { groupWaitMs: 30_000 } }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')))
     bench.path.silence(SILENCE)
@@ -51,7 +51,7 @@ describe('a silence', () => {
     await bench.stop()
   })
 
-  test('keeps back even an emergency, and nothing of an end that was not sent', async () => {
+  test('a silence suppresses even an emergency, including its resolution', async () => {
     const bench = await new AlertBench().start()
     bench.path.silence({ ...SILENCE, matchers: ['severity=emergency'] })
     await bench.take(alertUpdate('OutletNotOn', { severity: 'emergency' }))
@@ -61,7 +61,7 @@ describe('a silence', () => {
     await bench.stop()
   })
 
-  test('outlives a restart, and what it muted is sent though it ended meanwhile', async () => {
+  test('a silence survives a restart, and its muted alerts are sent if it expired in the meantime', async () => {
     const bench = await new AlertBench().start()
     bench.path.silence(SILENCE)
     await bench.take(alertUpdate('HostDown', on('pve1')))
@@ -79,21 +79,21 @@ describe('a silence', () => {
     [{ forMs: 0 }, 'invalid-time'],
     [{ forMs: Number.NaN }, 'invalid-time'],
     [{ forMs: 4e10 }, 'invalid-time'],
-  ])('that makes no sense is refused: %j', async (more, code) => {
+  ])('an invalid silence is refused: %j', async (more, code) => {
     const bench = await new AlertBench().start()
     expect(bench.path.silence({ ...SILENCE, ...more })).toMatchObject({ ok: false, code })
     expect(bench.path.silences()).toEqual([])
     await bench.stop()
   })
 
-  test('of too many matchers is refused', async () => {
+  test('a silence with too many matchers is refused', async () => {
     const bench = await new AlertBench().start()
     const matchers = Array.from({ length: 51 }, () => 'host=a')
     expect(bench.path.silence({ ...SILENCE, matchers })).toMatchObject({ ok: false, code: 'invalid-matcher' })
     await bench.stop()
   })
 
-  test('is listed until it ends', async () => {
+  test('a silence is listed until it ends', async () => {
     const bench = await new AlertBench().start()
     bench.path.silence(SILENCE)
     expect(bench.path.silences()).toMatchObject([{ id: 1, by: 'anna', endsMs: bench.wallMs + 2 * HOUR }])
@@ -114,7 +114,7 @@ describe('a dead host', () => {
   const guest = alertUpdate('GuestDown', { labels: { host: 'pve1', guest: '100' } })
   const service = alertUpdate('ServiceDown', { labels: { guest: '100' } })
 
-  test('inhibits its guests and their services, and counts them', async () => {
+  test('a dead host inhibits and counts the alerts of its guests and their services', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')), guest, service)
     await bench.pass(MINUTE)
@@ -124,7 +124,7 @@ describe('a dead host', () => {
     await bench.stop()
   })
 
-  test('that is noticed after its guests, while they wait for their group, inhibits them too', async () => {
+  test('a dead host also inhibits guest alerts that are still in their group wait', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(guest)
     await bench.pass(10_000)
@@ -134,7 +134,7 @@ describe('a dead host', () => {
     await bench.stop()
   })
 
-  test('that lives again gives back what still fires', async () => {
+  test('inhibited alerts that still fire are sent when the host recovers', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')), guest, alertUpdate('Disk', on('pve1')))
     await bench.pass(MINUTE)
@@ -145,7 +145,7 @@ describe('a dead host', () => {
     await bench.stop()
   })
 
-  test('inhibits what was sent before: no reminder, but its end', async () => {
+  test('an alert that is inhibited after it was sent gets no reminder, but its resolution is sent', async () => {
     const bench = await new AlertBench({ policy: { ...policy, remindEveryMs: HOUR } }).start()
     await bench.take({ ...guest, startsMs: bench.wallMs })
     await bench.pass(MINUTE)
@@ -158,7 +158,7 @@ describe('a dead host', () => {
     await bench.stop()
   })
 
-  test('inhibits no emergency and no other host', async () => {
+  test('a dead host inhibits neither an emergency nor another host', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(
       alertUpdate('HostDown', on('pve1')),
@@ -170,7 +170,7 @@ describe('a dead host', () => {
     await bench.stop()
   })
 
-  test('never silences one that silences it', async () => {
+  test('two alerts never inhibit each other', async () => {
     const circle = [
       { source: ['alertname=A'], target: ['alertname=B'], equal: [] },
       { source: ['alertname=B'], target: ['alertname=A'], equal: [] },
@@ -182,7 +182,7 @@ describe('a dead host', () => {
     await bench.stop()
   })
 
-  test('is known as such after a restart', async () => {
+  test('inhibition by a dead host survives a restart', async () => {
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('HostDown', on('pve1')))
     await bench.stop()
@@ -195,12 +195,12 @@ describe('a dead host', () => {
 })
 
 describe('quiet hours', () => {
-  // The bench begins at 22:30 UTC of a day.
+  // The test clock starts at 22:30 UTC.
   const hours = { fromMinute: 22 * 60, toMinute: 7 * 60 }
   const morning = 8 * HOUR + 40 * MINUTE
   const warning = { severity: 'warning' as const }
 
-  test('keep what is not critical for the morning, and send it in one digest', async () => {
+  test('quiet hours hold non-critical alerts and send them in one digest in the morning', async () => {
     const bench = await new AlertBench({ policy: { quietHours: hours, groupBy: [] } }).start()
     await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }), alertUpdate('HostDown'))
     await bench.pass(HOUR)
@@ -214,7 +214,7 @@ describe('quiet hours', () => {
     await bench.stop()
   })
 
-  test('do not hold back what gets critical, nor send it as firing in the morning when it is over', async () => {
+  test('quiet hours do not hold an alert that becomes critical, or send it as firing after it is resolved', async () => {
     const bench = await new AlertBench({ policy: { quietHours: hours } }).start()
     await bench.take(alertUpdate('Disk', warning))
     await bench.pass(HOUR)
@@ -226,7 +226,7 @@ describe('quiet hours', () => {
     await bench.stop()
   })
 
-  test('wait with reminders, too', async () => {
+  test('quiet hours also delay reminders', async () => {
     const policy = { quietHours: hours, remindEveryMs: 2 * HOUR }
     const bench = await new AlertBench({ policy }).start()
     await bench.take(alertUpdate('Disk', { ...warning, startsMs: bench.wallMs }))
@@ -235,7 +235,7 @@ describe('quiet hours', () => {
     await bench.stop()
   })
 
-  test('that last longer than was reckoned (the clocks were changed) are waited for', async () => {
+  test('alerts keep waiting if a daylight saving change extends the quiet hours', async () => {
     let shift = 0
     const minuteOfDay = (wallMs: number) => (Math.floor(wallMs / MINUTE) + shift) % 1_440
     const bench = await new AlertBench({ policy: { quietHours: hours }, minuteOfDay }).start()

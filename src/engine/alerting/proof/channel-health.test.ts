@@ -7,11 +7,11 @@ const CHANNELS = [channelPolicy('chat'), channelPolicy('mail'), channelPolicy('s
 const POLICY = { channels: CHANNELS, receivers: [receiverPolicy('all', { chain: [['chat'], ['mail']] })] }
 const UPLINK = alertUpdate('WatchdogUplinkDown')
 
-describe('what the alert path notices about itself', () => {
+describe('self-monitoring of the alert path', () => {
   const codes = (bench: AlertBench) =>
     bench.observed.filter(({ code }) => code !== 'dead-letter-gone').map(({ code, channel }) => [code, channel])
 
-  test('a channel that has failed for a quarter of an hour, and that it works again', async () => {
+  test('a channel is reported after failing for 15 minutes, and again when it recovers', async () => {
     const bench = await new AlertBench({ policy: { channels: [channelPolicy('chat')] } }).start()
     expect(codes(bench)).toEqual([['channel-works', 'chat']])
     bench.channel('chat').answer = () => refusedWith('server-error')
@@ -30,7 +30,7 @@ describe('what the alert path notices about itself', () => {
     await next.stop()
   })
 
-  test('dead letters, once an hour for a channel', async () => {
+  test('dead letters are reported at most once an hour per channel', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('not-found', { advice: 'never' })
     for (let index = 0; index < 10; index += 1) await bench.take(alertUpdate(`Alert${index}`))
@@ -41,7 +41,7 @@ describe('what the alert path notices about itself', () => {
     await bench.stop()
   })
 
-  test('its own uplink: every channel that leaves the site is out of reach', async () => {
+  test('the uplink is reported down when every external channel is unreachable', async () => {
     const bench = await new AlertBench({
       policy: { ...POLICY, receivers: [receiverPolicy('all', { chain: [['chat', 'mail']] })] },
     }).start()
@@ -50,7 +50,7 @@ describe('what the alert path notices about itself', () => {
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('One'))
     await bench.pass(3 * MINUTE)
-    // The other one works.
+    // The other channel still works.
     expect(down()).toHaveLength(0)
     bench.channel('mail').answer = () => refusedWith('timeout')
     await bench.take(alertUpdate('Two'))
@@ -66,7 +66,7 @@ describe('what the alert path notices about itself', () => {
     await bench.stop()
   })
 
-  test('a service that answers with an error is reached', async () => {
+  test('a service that responds with an error counts as reachable', async () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     bench.channel('chat').answer = () => refusedWith('server-error')
     await bench.take(alertUpdate('One'))
@@ -75,7 +75,7 @@ describe('what the alert path notices about itself', () => {
     await bench.stop()
   })
 
-  test('and that its uplink is down is reported by what needs none, at once, and to the others later', async () => {
+  test('an uplink failure is sent to local channels at once and to the others later', async () => {
     const bench = await new AlertBench({ policy: POLICY }).start()
     for (const name of ['chat', 'mail']) bench.channel(name).answer = () => refusedWith('unreachable')
     await bench.take(UPLINK)

@@ -6,14 +6,14 @@ import { alertUpdate, channelPolicy, HOUR, MINUTE } from '../../testing/alert-sa
 const CHANNELS = [channelPolicy('alertmanager', { loops: true }), channelPolicy('chat'), channelPolicy('mail')]
 const DAILY = { everyMs: 24 * HOUR }
 
-/** What comes of a promise over some time. */
+/** Advances the clock by `ms` and returns the result of the promise. */
 async function over<T>(bench: AlertBench, promise: Promise<T>, ms: number): Promise<T> {
   await bench.pass(ms)
   return promise
 }
 
 describe('a drill', () => {
-  test('goes through every channel, and says how each is known to work', async () => {
+  test('a drill tests every channel and reports how each was verified', async () => {
     const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
     bench.channel('chat').readBack = async () => ({ ok: true, found: true })
     bench.channel('alertmanager').answer = ({ message }) => {
@@ -31,14 +31,14 @@ describe('a drill', () => {
       ],
     })
     expect(bench.channel('mail').taken).toMatchObject([{ kind: 'drill', alerts: [], status: 'notice' }])
-    // The canary is no alert of anybody.
+    // The drill message does not create an alert.
     expect(bench.path.list({ limit: 9 })).toEqual([])
     expect(bench.path.status()).toMatchObject({ drill: { ok: true }, drillOkMs: report.startedMs })
     expect(bench.observed.at(-1)).toMatchObject({ code: 'drill-passed' })
     await bench.stop()
   })
 
-  test('fails with one leg, and says which and why', async () => {
+  test('a drill fails if one channel fails, and reports which and why', async () => {
     const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
     bench.channel('chat').readBack = async () => ({ ok: true, found: false })
     bench.channel('mail').answer = () =>
@@ -61,7 +61,7 @@ describe('a drill', () => {
     await bench.stop()
   })
 
-  test('tries a channel that says later a few times', async () => {
+  test('a drill retries a temporary failure a few times', async () => {
     const bench = await new AlertBench().start()
     let refusals = 2
     bench.channel('chat').answer = () => {
@@ -76,7 +76,7 @@ describe('a drill', () => {
     await bench.stop()
   })
 
-  test('through one channel is no proof of the whole', async () => {
+  test('a drill of one channel does not count as a full drill', async () => {
     const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
     expect(await over(bench, bench.path.drill('mail'), MINUTE)).toMatchObject({
       legs: [{ channel: 'mail', ok: true }],
@@ -89,7 +89,7 @@ describe('a drill', () => {
     await bench.stop()
   })
 
-  test('that is asked for while one runs is that one', async () => {
+  test('a drill request joins a drill that is already running', async () => {
     const bench = await new AlertBench().start()
     const both = [bench.path.drill(undefined), bench.path.drill(undefined)]
     await bench.pass(MINUTE)
@@ -98,7 +98,7 @@ describe('a drill', () => {
     await bench.stop()
   })
 
-  test('goes ahead of what is queued, though the channel waits to be tried again', async () => {
+  test('a drill bypasses the queue and the retry backoff of a channel', async () => {
     const bench = await new AlertBench().start()
     bench.channel('chat').answer = () => refusedWith('unreachable')
     await bench.take(alertUpdate('HostDown'))
@@ -108,7 +108,7 @@ describe('a drill', () => {
     await bench.stop()
   })
 
-  test('under way when the process stops is given up', async () => {
+  test('a running drill is abandoned when the process stops', async () => {
     const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
     const report = bench.path.drill(undefined)
     await bench.pass(1_000)
@@ -118,8 +118,8 @@ describe('a drill', () => {
   })
 })
 
-describe('drills at their times', () => {
-  test('come every period, which a restart does not reset', async () => {
+describe('scheduled drills', () => {
+  test('drills run once per period, and a restart does not reset the schedule', async () => {
     const bench = await new AlertBench({ drill: DAILY }).start()
     await bench.pass(23 * HOUR)
     expect(bench.channel('chat').taken).toHaveLength(0)
@@ -133,7 +133,7 @@ describe('drills at their times', () => {
     await next.stop()
   })
 
-  test('are made up for after a start only where one is overdue', async () => {
+  test('a drill only runs after startup if it is overdue', async () => {
     const bench = await new AlertBench({ drill: DAILY }).start()
     await bench.pass(HOUR)
     await bench.stop()
@@ -144,8 +144,8 @@ describe('drills at their times', () => {
     await next.stop()
   })
 
-  test('come at their minute of the day', async () => {
-    // The bench begins at 22:30.
+  test('drills run at the configured time of day', async () => {
+    // The test clock starts at 22:30.
     const bench = await new AlertBench({ drill: { ...DAILY, atMinute: 8 * 60 } }).start()
     const times: number[] = []
     bench.channel('chat').answer = () => {
@@ -157,7 +157,7 @@ describe('drills at their times', () => {
     await bench.stop()
   })
 
-  test('change with the configuration, and end with it', async () => {
+  test('a reload changes or stops the drill schedule', async () => {
     const bench = await new AlertBench({ drill: { everyMs: 240 * HOUR } }).start()
     await bench.pass(HOUR)
     const channels = [...bench.channels.values()]
@@ -171,7 +171,7 @@ describe('drills at their times', () => {
     await bench.stop()
   })
 
-  test('report that they passed once they had failed', async () => {
+  test('a successful drill is reported after a failed one', async () => {
     const bench = await new AlertBench({ drill: DAILY }).start()
     const codes = () => bench.observed.filter(({ code }) => code.startsWith('drill')).map(({ code }) => code)
     await bench.pass(49 * HOUR)
@@ -185,7 +185,7 @@ describe('drills at their times', () => {
   })
 })
 
-test('a test message is tried once and kept nowhere', async () => {
+test('a test message is tried once and not stored', async () => {
   const bench = await new AlertBench({ policy: { channels: CHANNELS } }).start()
   bench.channel('mail').answer = () => refusedWith('unreachable')
   expect(await over(bench, bench.path.test(undefined), MINUTE)).toMatchObject([
