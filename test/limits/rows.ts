@@ -65,8 +65,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'wait during a stop for messages being sent': {
     constants: ['src/engine/alerting/delivery/workers.ts STOP_PATIENCE_MS'],
     tests: [
-      'src/engine/alerting/delivery/stopping.test.ts > waits only some seconds for a service that is not responding, and says which',
-      'src/engine/alerting/delivery/stopping.test.ts > gives up the message after its time, and the next process sends it',
+      'src/engine/alerting/delivery/stopping.test.ts > stopping waits only a few seconds for an unresponsive service and logs its name',
+      'src/engine/alerting/delivery/stopping.test.ts > stopping abandons a message after the timeout, and the next process sends it',
       'test/e2e/too-much.test.ts > a stop gives up on a mail server that is not responding, and names it',
     ],
   },
@@ -160,25 +160,25 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: [
       'src/http/hooks/too-large.test.ts > is refused as a question of the other relay, with its size',
       'src/http/hooks/serve-hooks.test.ts > is refused as %s',
-      'src/engine/alerting/delivery/relay.test.ts > delivers what the first %s, after its time',
+      'src/engine/alerting/delivery/relay.test.ts > after its wait, the second relay delivers an event that the first %s',
     ],
   },
   'hook calls waiting for the disk': {
     constants: ['src/store/alerts/inbox.ts MAX_WAITING_ROWS'],
     tests: [
-      'src/store/alerts/alert-store.test.ts > too many that wait are refused at once, and the others are written',
+      'src/store/alerts/alert-store.test.ts > calls beyond the queue limit are refused at once, and the others are written',
       'src/http/hooks/serve-hooks.test.ts > says that it cannot be written, and when to come back',
     ],
   },
   'matchers of a silence': {
     constants: ['src/engine/alerting/orders.ts MAX_MATCHERS'],
-    tests: ['src/engine/alerting/intake/muting.test.ts > of too many matchers is refused'],
+    tests: ['src/engine/alerting/intake/muting.test.ts > a silence with too many matchers is refused'],
   },
   'stored alerts': {
     constants: ['src/store/alerts/retention.ts DEFAULT_MAX_ALERTS'],
     tests: [
-      'src/store/alerts/retention.test.ts > the oldest that are over go, whatever the clocks say, a bounded number a call',
-      'src/store/alerts/retention.test.ts > what is queued stays, however many there are',
+      'src/store/alerts/retention.test.ts > the oldest finished alerts above the count limit are removed in batches, regardless of the clock',
+      'src/store/alerts/retention.test.ts > queued deliveries are never pruned, however many there are',
     ],
   },
   'dead letters in one replay': {
@@ -273,13 +273,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'alerts in one message': {
     constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS'],
-    tests: [
-      'src/engine/alerting/alert-path.test.ts > of many in one payload goes out with the others, none lost, at most 50 in a message',
-    ],
+    tests: ['src/engine/alerting/alert-path.test.ts > all alerts of a large payload are sent, at most 50 per message'],
   },
   'time a message waits for a channel': {
     tests: [
-      'src/engine/alerting/delivery/channels.test.ts > that is not delivered for three days is a dead letter, and can be sent again',
+      'src/engine/alerting/delivery/channels.test.ts > a message that is undelivered for three days becomes a dead letter and can be replayed',
     ],
   },
   Telegram: {
@@ -309,14 +307,14 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'e-mail': {
     tests: [
       'test/limits/messages.test.ts > a mail that is too large for the server arrives as 64 KiB of plain text',
-      'src/engine/alerting/delivery/channels.test.ts > whose rich form is refused goes as plain text, and then to the dead letters',
+      'src/engine/alerting/delivery/channels.test.ts > a message whose formatting is rejected is retried as plain text and then becomes a dead letter',
     ],
   },
   'webhook, Alertmanager': {
     tests: [
       'src/notify/webhook/notifier.test.ts > a webhook message is shortened if the receiver rejects its size',
       'test/limits/messages.test.ts > alerts that are too large for an Alertmanager all arrive with short texts',
-      'src/engine/alerting/delivery/channels.test.ts > whose rich form is refused goes as plain text, and then to the dead letters',
+      'src/engine/alerting/delivery/channels.test.ts > a message whose formatting is rejected is retried as plain text and then becomes a dead letter',
     ],
   },
   'text in the environment of a command': {
@@ -339,28 +337,30 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'age of events': {
     constants: ['src/store/retention.ts DEFAULT_RETENTION.retentionMs'],
-    tests: ['src/store/event-history.test.ts > removes what is too old, a bounded number a call, and keeps the rest'],
+    tests: ['src/store/event-history.test.ts > retention removes old events in batches and keeps the rest'],
   },
   'stored events': {
     constants: ['src/store/retention.ts DEFAULT_RETENTION.maxEvents'],
-    tests: ['src/store/event-history.test.ts > removes the oldest beyond the number, whatever the clocks say'],
+    tests: [
+      'src/store/event-history.test.ts > retention removes the oldest events above the count limit, regardless of the clock',
+    ],
   },
   'stored reboots per node': {
     constants: ['src/store/tails/limits.ts LIMITS.reboots'],
     tests: [
-      'src/store/tails/journal-tails.test.ts > are bounded: lines and characters of a boot, boots of a node, lines of a kernel, reboots',
+      'src/store/tails/journal-tails.test.ts > journal tails are limited in lines, characters, boots, kernel lines and reboots',
     ],
   },
   'stored journals per node': {
     constants: ['src/store/tails/limits.ts LIMITS.boots', 'src/store/tails/limits.ts LIMITS.lines'],
     tests: [
-      'src/store/tails/journal-tails.test.ts > are bounded: lines and characters of a boot, boots of a node, lines of a kernel, reboots',
+      'src/store/tails/journal-tails.test.ts > journal tails are limited in lines, characters, boots, kernel lines and reboots',
     ],
   },
   'stored netconsole lines per host': {
     constants: ['src/store/tails/limits.ts LIMITS.kernelLines'],
     tests: [
-      'src/store/tails/journal-tails.test.ts > are bounded: lines and characters of a boot, boots of a node, lines of a kernel, reboots',
+      'src/store/tails/journal-tails.test.ts > journal tails are limited in lines, characters, boots, kernel lines and reboots',
     ],
   },
   'netconsole lines per host and second': {
@@ -409,7 +409,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'hosts pinged without `fping`': {
     constants: ['src/probes/echo/ping.ts MAX_BY_PING'],
-    tests: ['src/probes/icmp.test.ts > more than a few targets are not pinged one by one'],
+    tests: ['src/probes/icmp.test.ts > ping is not used as a fallback for many targets'],
   },
   'a response from Proxmox': {
     constants: ['src/proxmox/api/endpoint.ts MAX_BYTES'],
@@ -431,7 +431,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'time without a report from Ansible': {
     constants: ['src/engine/patching/run-log.ts MAX_QUIET_MS'],
     tests: [
-      'src/engine/patching/run-log.test.ts > a run that stops reporting is given up with one summary, also after a restart',
+      'src/engine/patching/run-log.test.ts > a run that stops reporting times out with one summary, even after a restart',
     ],
   },
   'rows in a transaction with etcd': {
