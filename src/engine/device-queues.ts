@@ -67,7 +67,7 @@ export class DeviceQueues {
       if (permitted?.ok === false) return { outcome: 'not-sent', code: permitted.code, sentence: permitted.sentence }
       const cuts = command.op === 'off' || command.op === 'arm'
       if (cuts && (this.#leftMs(command) <= 0 || !isWanted())) {
-        const sentence = 'The command could not be sent in time, so the decision behind it is out of date.'
+        const sentence = 'The command was dropped because it could not be sent in time.'
         return { outcome: 'not-sent', code: 'expired', sentence }
       }
       return this.#carryOut(device, command, isWanted)
@@ -182,7 +182,7 @@ export class DeviceQueues {
   async #limited<T>(job: () => Promise<T>): Promise<T> {
     const ended = new AbortController()
     const overdue = this.#clock.sleep(CALL_LIMIT_MS * this.#clock.pace, ended.signal).then((): never => {
-      throw new TypeError('its call did not end')
+      throw new TypeError('the call timed out')
     })
     return Promise.race([job(), overdue]).finally(() => ended.abort())
   }

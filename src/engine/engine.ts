@@ -304,7 +304,7 @@ export class Engine {
     const { actions, leadership } = this.#parts
     const permit = leadership && (await leadership.permit())
     if (permit?.ok === false) return notDone(permit.code, permit.sentence)
-    return actions?.run(action) ?? notDone('not-configured', 'Nothing is configured that could carry out this action.')
+    return actions?.run(action) ?? notDone('not-configured', 'No Proxmox cluster is configured for this action.')
   }
 
   /** Sends a magic packet. Like an ON, it does not depend on a successful commit. */

@@ -106,7 +106,7 @@ describe('probing', () => {
       })
       return never(targets, deadlineMs, giveUp)
     })
-    expect(await saysOf(rounds, 'bad')).toEqual(broken(expect.stringMatching(/no answer in time/)))
+    expect(await saysOf(rounds, 'bad')).toEqual(broken(expect.stringMatching(/did not finish in time/)))
     expect(gaveUp).toBe(true)
   })
 

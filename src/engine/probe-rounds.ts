@@ -159,7 +159,7 @@ function count(stat: Stat, { says, durationMs, detail }: ProbeAnswer, at: Eviden
 }
 
 function brokenProbe(id: string): ProbeAnswer {
-  return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe gave no answer in time' }
+  return { id, says: 'probe-broken', proves: 'none', durationMs: 0, detail: 'the probe did not finish in time' }
 }
 
 function blankStat({ of, name, kind }: RoundTarget): Stat {

@@ -81,7 +81,10 @@ export class Rounds {
       this.#lost += 1
       this.#late += 1
       const fatal = this.#lost >= LOST_ROUNDS_LIMIT
-      this.#onLate(`A round was lost: the previous one has not finished (${this.#lost} in a row).`, fatal)
+      this.#onLate(
+        `A round of checks was skipped because the previous one had not finished (${this.#lost} in a row).`,
+        fatal,
+      )
       return
     }
     this.#lost = 0

@@ -34,13 +34,13 @@ export interface SharedStore {
 
 export type Permit = Result<unknown, CodedFailure<'not-leader'>>
 
-export const TERM_OVER = failure('not-leader', 'This instance no longer leads.')
+export const TERM_OVER = failure('not-leader', 'This instance is no longer the leader.')
 
 /** Returns the failure for an order that was accepted locally but not confirmed by etcd. */
 export function notCopied({ sentence }: Failure): CodedFailure<'not-copied'> {
   return failure(
     'not-copied',
-    `It could not be copied to etcd, and is lost if the lead changes first. Check \`status\`. ${sentence}`,
+    `The change could not be copied to etcd, and will be lost if the leader changes first. Check \`status\`. ${sentence}`,
   )
 }
 

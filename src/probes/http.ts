@@ -10,7 +10,7 @@ const schema = z.strictObject({
   timeout: duration(100)
     .prefault('5s')
     .describe(
-      'How long an answer may take. Accepted but unanswered within it: the kernel lives, the service does not.',
+      'How long to wait for a response. A connection that is accepted but not answered only proves the kernel is alive.',
     ),
 })
 

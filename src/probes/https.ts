@@ -7,12 +7,12 @@ import type { ProbeDeps } from './deps.ts'
 import { httpRequest, path, readStatusLine } from './socket/reading.ts'
 
 const schema = z.strictObject({
-  port: port().default(8006).describe("The TCP port. Proxmox VE's own is 8006."),
+  port: port().default(8006).describe('The TCP port. Proxmox VE uses 8006.'),
   path: path(),
   timeout: duration(100)
     .prefault('5s')
     .describe(
-      'How long an answer may take. Accepted but unanswered within it: the kernel lives, the service does not.',
+      'How long to wait for a response. A connection that is accepted but not answered only proves the kernel is alive.',
     ),
   tls: pinning().default({ verify: false }),
 })

@@ -155,13 +155,13 @@ describe('an fping that fails', () => {
 
   test('the probe is broken if the second fping run hangs', async () => {
     fping({ look: 'sleep 600' })
-    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was ended/)
+    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was killed/)
   })
 
   test('a hanging fping is killed before the deadline and leaves no process behind', async () => {
     program('fping', `echo $$ > ${dir}/pid; sleep 600`)
     const started = performance.now()
-    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was ended/)
+    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 2000 }), /fping hung and was killed/)
     expect(performance.now() - started).toBeLessThan(10_000)
     const pid = Number(execFileSync('cat', [join(dir, 'pid')], { encoding: 'utf8' }))
     expect(() => process.kill(pid, 0)).toThrow()
@@ -180,18 +180,18 @@ describe('an fping that fails', () => {
 
   test('the probe is broken if fping prints garbage', async () => {
     program('fping', 'head -c 200000 /dev/urandom; exit 1')
-    broken(await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() }), /nothing was reported/)
+    broken(await round(['127.0.0.2', '127.0.0.3'], { env: onlyTools() }), /printed no result/)
   })
 
   test('the probe is broken if fping succeeds without output', async () => {
     program('fping', 'cat > /dev/null; exit 0')
-    broken(await round(['127.0.0.2'], { env: onlyTools() }), /nothing was reported/)
+    broken(await round(['127.0.0.2'], { env: onlyTools() }), /printed no result/)
   })
 
   test('the probe is broken if the exit code of fping contradicts its output', async () => {
     fping({ look: "echo '127.0.0.1 is alive (0.05 ms)'; echo '127.0.0.2 is unreachable'; exit 0" })
     const answers = await round(['127.0.0.2'], { env: onlyTools() })
-    broken(answers, /contradicts itself/)
+    broken(answers, /reported unreachable hosts but exited with code 0/)
   })
 
   test('if the loopback address does not reply, missing replies are broken but replies still count', async () => {
@@ -260,7 +260,7 @@ describe('an fping that fails', () => {
 
   test('the probe is broken if the deadline is too short for a meaningful wait', async () => {
     program('fping', `touch ${dir}/ran; exit 1`)
-    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 600 }), /no time/)
+    broken(await round(['127.0.0.2'], { env: onlyTools(), deadlineMs: 600 }), /too short to wait/)
   })
 
   test('an aborted ICMP round is reported as broken', async () => {

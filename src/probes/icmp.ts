@@ -6,13 +6,13 @@ import type { ProbeDeps } from './deps.ts'
 const schema = z.strictObject({
   timeout: duration(200)
     .prefault('3s')
-    .describe('How long an answer may take, all tries together. All ICMP targets of a round share the longest.'),
+    .describe('How long to wait for a reply, across all attempts. The longest value applies to all ICMP targets.'),
   retries: z
     .int()
     .min(1)
     .max(5)
     .default(1)
-    .describe('Further echoes for an address that has not answered the first; each waits its share of the timeout.'),
+    .describe('How many more pings to send if the first gets no reply. The attempts share the timeout.'),
 })
 
 export type IcmpSettings = z.output<typeof schema>

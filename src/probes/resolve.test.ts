@@ -52,6 +52,6 @@ describe('looking up names', () => {
 
   test('a lookup times out if the name server does not respond', async () => {
     const resolve = createResolver(() => new Promise(() => {}))
-    expect(await resolve('pve1', 20)).toEqual({ ok: false, sentence: 'the name pve1 was not looked up in time' })
+    expect(await resolve('pve1', 20)).toEqual({ ok: false, sentence: 'the DNS lookup of pve1 timed out' })
   })
 })

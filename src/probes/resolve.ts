@@ -45,7 +45,7 @@ export function createResolver(look = (name: string) => lookup(name).then(({ add
       answer = ask(name)
       underWay.set(name, answer)
     }
-    return within(timeoutMs, answer, { ok: false, sentence: `the name ${name} was not looked up in time` })
+    return within(timeoutMs, answer, { ok: false, sentence: `the DNS lookup of ${name} timed out` })
   }
 }
 

@@ -128,7 +128,7 @@ describe('http', () => {
 
   test('a partial status line followed by a close only proves the kernel', async () => {
     const port = await kept(listener((socket) => socket.end('HTTP/1.1 20')))
-    expect(await ask(http, { port })).toMatchObject(kernel(/said only 'HTTP/))
+    expect(await ask(http, { port })).toMatchObject(kernel(/sent only 'HTTP/))
   })
 
   test('a response that is not HTTP is quoted without its control characters', async () => {
@@ -143,7 +143,7 @@ describe('http', () => {
 
   test('an accepted HTTP connection without a response only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
-    expect(await ask(http, { port })).toMatchObject(kernel(/said nothing in 400ms/))
+    expect(await ask(http, { port })).toMatchObject(kernel(/sent nothing in 400ms/))
   })
 
   test('an HTTP connection that is accepted and closed only proves the kernel', async () => {
@@ -216,7 +216,7 @@ describe('https', () => {
 
   test('an unanswered TLS handshake only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
-    expect(await ask(https, { port })).toMatchObject(kernel(/said nothing in 400ms/))
+    expect(await ask(https, { port })).toMatchObject(kernel(/sent nothing in 400ms/))
   })
 
   test('a reset during the TLS handshake only proves the kernel', async () => {
@@ -226,7 +226,7 @@ describe('https', () => {
 
   test('a TLS connection without a response only proves the kernel', async () => {
     const port = await kept(tlsListener(() => {}, pair))
-    expect(await ask(https, { port })).toMatchObject(kernel(/said nothing in 400ms/))
+    expect(await ask(https, { port })).toMatchObject(kernel(/sent nothing in 400ms/))
   })
 })
 
@@ -252,7 +252,7 @@ describe('tcp', () => {
 
   test('a missing banner only proves the kernel', async () => {
     const port = await kept(listener(() => {}))
-    expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(kernel(/said nothing/))
+    expect(await ask(tcp, { port, banner: 'SSH-2.0-' })).toMatchObject(kernel(/sent nothing/))
   })
 
   test('a partial banner only proves the kernel', async () => {
@@ -299,7 +299,7 @@ describe.each([
     const port = await kept(blackhole())
     const dead: Canary = { ask: async () => 'no answer in 5s', close: async () => {} }
     const answer = await ask(any, { port }, { deps: { openCanary: () => dead } })
-    expect(answer).toMatchObject(broken(/canary did not answer either: no answer in 5s/))
+    expect(answer).toMatchObject(broken(/connection test failed, so the result is unknown: no answer in 5s/))
   })
 
   test('a failed self-test does not invalidate a reply', async () => {

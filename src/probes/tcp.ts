@@ -12,17 +12,17 @@ const schema = z
       .min(1)
       .max(256)
       .optional()
-      .describe('What the service says first, from its first byte on, such as `SSH-2.0-`. Proves the userland.'),
+      .describe('The text that the greeting must start with, such as `SSH-2.0-`. It proves that userland is alive.'),
     bannerPattern: z
       .string()
       .min(1)
       .max(256)
       .refine(isPattern, 'this is not a valid regular expression')
       .optional()
-      .describe('Instead of `banner`: a regular expression found anywhere in the first 4096 bytes.'),
+      .describe('An alternative to `banner`: a regular expression that must match within the first 4096 bytes.'),
     timeout: duration(100)
       .prefault('5s')
-      .describe('How long an answer may take. Accepted without the banner within it: the kernel lives, no more.'),
+      .describe('How long to wait for a response. A connection without the banner only proves the kernel is alive.'),
   })
   .refine(({ banner, bannerPattern }) => banner === undefined || bannerPattern === undefined, {
     error: 'give banner or bannerPattern, not both',

@@ -131,7 +131,11 @@ describe('a state that is not in use', () => {
   test('offline access is refused if the state is in use, missing, damaged, newer or older', () => {
     expect(offline()).toMatchObject({ ok: false, code: 'missing' })
     const store = openOrFail(state)
-    expect(offline()).toMatchObject({ ok: false, code: 'in-use', sentence: expect.stringContaining('Ask that one') })
+    expect(offline()).toMatchObject({
+      ok: false,
+      code: 'in-use',
+      sentence: expect.stringContaining('Query that watchdog instead'),
+    })
     store.close()
     const database = new DatabaseSync(store.file)
     database.exec('pragma user_version = 9')

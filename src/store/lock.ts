@@ -70,7 +70,7 @@ function refusal(why: StoreFailure, directory: string, lockFile: string, pidFile
   if (why.code !== 'in-use') return why
   const pid = readPid(pidFile)
   const who = pid === undefined ? 'Another watchdog' : `Another watchdog (pid ${pid})`
-  const sentence = `${who} already runs on the state in ${directory}, and two would fight over the outlets: stop it first, or give this one a state directory of its own.`
+  const sentence = `${who} already runs on the state in ${directory}. Two instances would switch the same outlets, so stop it first, or give this one a state directory of its own.`
   return { ...failure('in-use', sentence), pid }
 }
 

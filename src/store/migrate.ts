@@ -55,7 +55,7 @@ export function migrate(database: DatabaseSync, migrations: readonly Migration[]
       database.exec('commit')
     } catch (error) {
       if (database.isTransaction) database.exec('rollback')
-      const why = failureOf(error, `The state could not be brought to schema ${version} (${name})`)
+      const why = failureOf(error, `The state could not be migrated to schema ${version} (${name})`)
       return why.code === 'io' ? failure('migration', why.sentence) : why
     }
   }

@@ -46,7 +46,9 @@ export function openOffline(directory: string, migrations = shippedMigrations())
   } catch (error) {
     if (database?.isOpen) database.close()
     const why = failureOf(error, what)
-    return why.code === 'in-use' ? failure('in-use', `${what}: a watchdog is using it. Ask that one.`) : why
+    return why.code === 'in-use'
+      ? failure('in-use', `${what}: a running watchdog is using it. Query that watchdog instead.`)
+      : why
   }
 }
 

@@ -76,7 +76,8 @@ function check(database: DatabaseSync, file: string, migrations: readonly Migrat
   const accepted = acceptSchema(file, found, migrations.at(-1)?.version ?? 0)
   if (!accepted.ok) return accepted
   const mode = database.prepare('pragma journal_mode = wal').get()?.journal_mode
-  if (mode !== 'wal') return failure('io', `The state file ${file} cannot be journalled (mode ${mode}).`)
+  if (mode !== 'wal')
+    return failure('io', `The state file ${file} cannot use write-ahead logging (its journal mode is ${mode}).`)
   database.exec('pragma synchronous = full')
   const migrated = migrate(database, migrations)
   if (!migrated.ok) return migrated

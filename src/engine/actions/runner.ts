@@ -183,7 +183,7 @@ export class ActionRunner implements Actions {
       if (outcome.value?.ok !== true) return taskFailed('not-stopped', outcome.value)
       if (running === undefined) return DONE
       // For an HA guest, the task succeeds at once because it only asks HA to stop the guest.
-      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'It is still running.' }
+      if (signal.aborted) return { outcome: 'unclear', code: 'timeout', sentence: 'The guest is still running.' }
       await this.#parts.clock.sleep(LOOK_EVERY_MS, signal)
     }
   }

@@ -22,7 +22,7 @@ describe('a wall clock jump', () => {
       expect([...bench.channel('chat').received].sort()).toEqual(['firing Held', 'firing Queued'])
       await bench.pass(5 * HOUR)
       expect([...bench.channel('chat').received].sort().slice(2)).toEqual(['reminder Held', 'reminder Queued'])
-      expect(bench.logged).toContainEqual(expect.stringContaining('The wall clock jumped'))
+      expect(bench.logged).toContainEqual(expect.stringContaining('The system clock jumped'))
       await bench.stop()
     },
   )

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers'
 import type { AlertUpdate, Delivery } from '../../core/alert-catalog/types.ts'
 import type { Line } from '../../core/alerts/incidents/incident.ts'
+import { spell } from '../../core/phrase.ts'
 import type { At } from '../../core/time.ts'
 import type { AlertRows, AlertStore, DeliveryQuery, Transacted } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -167,7 +168,10 @@ export class Ledger {
     this.#note(done)
     if (!done.ok) return done
     this.#wall.settle(jump)
-    this.#parts.log('warn', `The wall clock jumped by ${Math.round(jump.byMs / 1000)} s; due times were moved with it.`)
+    this.#parts.log(
+      'warn',
+      `The system clock jumped ${jump.byMs < 0 ? 'back' : 'forward'} by ${spell(Math.abs(jump.byMs))}. Pending alerts were rescheduled.`,
+    )
     return done
   }
 

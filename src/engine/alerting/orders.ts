@@ -89,7 +89,7 @@ export function replay(
   reportGone(parts)
   if (replayed === 0) return failure('nothing-to-replay', 'There is no matching dead letter on a configured channel.')
   const rest = replayed < MAX_REPLAYED ? '' : ' That is the limit for one replay: run it again for the rest.'
-  return answer('replayed', `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} on the way again.${rest}`)
+  return answer('replayed', `${replayed} dead ${replayed === 1 ? 'letter is' : 'letters are'} being sent again.${rest}`)
 }
 
 function replaySome(

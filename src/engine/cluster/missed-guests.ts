@@ -1,4 +1,5 @@
 import type { BootMemory } from '../../core/cluster/boots.ts'
+import { guestName } from '../../core/cluster/guest-duty.ts'
 import {
   judgeStart,
   type MissedStart,
@@ -85,7 +86,7 @@ export class MissedGuests {
       this.#feed({ kind: 'noted', code: 'guest-started', sentence: sayStarted(start) })
       return
     }
-    const failed = `${guest.id} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`
+    const failed = `${guestName(guest)} did not start when ${node} booted, and the watchdog failed to start it. ${result.sentence}`
     this.#feed({ kind: 'noted', code: 'guest-start-failed', sentence: failed })
   }
 }

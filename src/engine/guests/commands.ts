@@ -54,7 +54,7 @@ export class GuestCommands implements GuestWatchdogs {
     }))
     if (!status.ok || !order.inside || status.value.verdict === 'fed') return status
     const notInside = (why: string) =>
-      failure('refused', `The device is configured, but the inside is not set up. ${why}`)
+      failure('refused', `The watchdog device is configured, but the guest could not be set up to feed it. ${why}`)
     if (status.value.inside === undefined) return notInside(status.value.trouble ?? 'That needs a running Linux guest.')
     const result = await monitor.parts.act('order', guest, { do: 'set-up-feeding' })
     if (result.outcome !== 'done') return notInside(result.sentence)
@@ -73,7 +73,7 @@ export class GuestCommands implements GuestWatchdogs {
     if (!found.ok) return found
     const { monitor, guest } = found.value
     if (order.confirm !== guest.name) {
-      return failure('refused', `The confirmation is not the name of ${guestName(guest)}. Nothing was done.`)
+      return failure('refused', `The confirmation does not match the name of ${guestName(guest)}. Nothing was done.`)
     }
     const key = monitor.tracks.keyOf(guest.id)
     if (this.#tests.get(key)?.progress.state === 'running') {

@@ -69,11 +69,11 @@ export class HangTest {
     tracks.update(guest, (track, now) => takeBoot(track, boot, now))
     tracks.save()
     const { timeoutS } = boot.timer
-    const sentence = `${by} is hanging ${placed(guest)} as a test. Its watchdog should reset it in ${timeoutS} s.`
+    const sentence = `${by} started a hang test on ${placed(guest)}. Its watchdog should reset it in ${spell(timeoutS * 1000)}.`
     tracks.report(guest, { code: 'guest-test-started', sentence })
     const hung = await parts.act('order', guest, { do: 'hang-vm', fallbackS: timeoutS + FALLBACK_S })
     if (NOT_RUN.includes(hung.code)) {
-      this.#end('failed', `was not hung. ${hung.sentence}`)
+      this.#end('failed', `could not be made to hang. ${hung.sentence}`)
       return failure('refused', this.progress.sentence)
     }
     this.progress = { state: 'running', sentence }
@@ -88,7 +88,11 @@ export class HangTest {
     while (elapsedMs(began, clock.now()) < limitMs) {
       await clock.sleep(POLL_MS, signal)
       const read = await vms.boot(this.#guest, boot)
-      if (signal.aborted) return this.#end('failed', 'could not be followed: the watchdog was stopped or reloaded.')
+      if (signal.aborted)
+        return this.#end(
+          'failed',
+          'could not be monitored to the end, because proxmox-watchdog was stopped or reloaded.',
+        )
       boot = read.ok ? read.value : undefined
       if (!read.ok || read.value.id === before.id) continue
       this.#monitor.tracks.update(this.#guest, (track, now) => takeBoot(track, read.value, now))
@@ -101,7 +105,7 @@ export class HangTest {
   }
 
   #refuse(why = ''): GuestAnswer<never> {
-    this.progress = { state: 'failed', sentence: `${placed(this.#guest)} was not hung. ${why}` }
+    this.progress = { state: 'failed', sentence: `The test of ${placed(this.#guest)} was not started. ${why}` }
     return failure('refused', this.progress.sentence)
   }
 

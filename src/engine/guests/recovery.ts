@@ -130,7 +130,11 @@ export class GuestRecovery {
   }
 
   #hold(guest: GuestModel, { code, sentence }: Hold): void {
-    this.#raise(guest, code, `${placed(guest)} hangs: ${this.#signsOf(guest)}. Not reset (${code}): ${sentence}`)
+    this.#raise(
+      guest,
+      code,
+      `${placed(guest)} hangs: ${this.#signsOf(guest)}. It will not be reset. ${sentence} (Reason code: ${code})`,
+    )
   }
 
   #raise(guest: GuestModel, code: string, sentence: string): void {

@@ -1,6 +1,7 @@
 import { backoffMs } from '../../core/operations/command.ts'
 import { judgeDebt } from '../../core/pair/debts.ts'
 import { cutLegs } from '../../core/pair/takeover.ts'
+import { count } from '../../core/phrase.ts'
 import { deviceOf } from '../../core/power/outlets.ts'
 import { type CommandResult, OFF_LEAVES_WITHIN_MS, outletKey } from '../../core/state/features/power.ts'
 import { sinceMs } from '../../core/state/since.ts'
@@ -124,9 +125,9 @@ export class Debts {
     if (this.#judge(debt) !== 'pay') return
     const turned = await this.#send(debt, 'on')
     if (turned.outcome !== 'ok') return this.#fail(debt, turned.sentence)
-    if (turned.reading?.state !== 'on') return this.#fail(debt, 'It stays off.')
+    if (turned.reading?.state !== 'on') return this.#fail(debt, 'The device still reports it as off.')
     this.#settle(debt)
-    const sentence = `Outlet ${outletKey(breadcrumb)} of ${target} is on again: this instance owed that from its time as the leader.`
+    const sentence = `Outlet ${outletKey(breadcrumb)} of ${target} is on again. This instance had switched it off while it was the leader.`
     this.#parts.feed({ kind: 'noted', code: 'pair-debt-paid', host: target, sentence })
   }
 
@@ -175,7 +176,7 @@ export class Debts {
   #read(): FoundBreadcrumb[] {
     const { marks, unreadable } = this.#parts.breadcrumbs.list()
     if (unreadable.length > 0) {
-      const sentence = `The breadcrumb ${unreadable[0]} cannot be read (${unreadable.length} in all). Check that everything that should be on is on, then remove it.`
+      const sentence = `The breadcrumb ${unreadable[0]} cannot be read (${count(unreadable.length, 'unreadable file')} in total). Check that no outlet was left off, then remove the file.`
       this.#parts.feed({ kind: 'noted', code: 'breadcrumb-orphaned', sentence })
     }
     return marks.map(({ offAtWallMs, bootId, offAtMonoMs, ...rest }) => ({

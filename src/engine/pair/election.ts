@@ -76,8 +76,8 @@ export class Election {
     if (trouble !== undefined) return `${name} cannot use etcd. ${trouble}`
     if (this.term !== undefined) return undefined
     if (leader === undefined || leader.name === name)
-      return 'No instance leads at the moment. Try again in a few seconds.'
-    return `${name} does not lead. Ask ${leader.name}${leader.url === undefined ? '' : ` (${leader.url})`}.`
+      return 'There is no leader at the moment. Try again in a few seconds.'
+    return `${name} is not the leader. Ask ${leader.name}${leader.url === undefined ? '' : ` (${leader.url})`}.`
   }
 
   begin(storeLost: string | undefined): void {
@@ -111,7 +111,7 @@ export class Election {
     if (this.role === 'detached' || this.#nowMs() - this.#ledMs < leaseMs) return
     // If the last exchange succeeded, the process was suspended. It asks etcd again before it sends any notification.
     const wasSuspended = this.trouble === undefined && (this.term !== undefined || this.#isInformed)
-    this.#stepDown(`etcd has not confirmed it for ${spell(leaseMs)}.`)
+    this.#stepDown(`etcd has not confirmed its leadership for ${spell(leaseMs)}.`)
     if (wasSuspended) {
       this.#ledMs = this.#nowMs()
       return
@@ -119,7 +119,7 @@ export class Election {
     this.leader = undefined
     this.replica.discard()
     this.#become('detached')
-    const sentence = `${name} has found no leader for ${spell(leaseMs)}. It watches and notifies on its own, and switches nothing off.`
+    const sentence = `${name} has found no leader for ${spell(leaseMs)}. It keeps monitoring and alerting on its own, but will not switch anything off.`
     this.#parts.feed({ kind: 'noted', code: 'pair-detached', sentence })
   }
 
@@ -286,7 +286,7 @@ export class Election {
   #stepDown(why: string): void {
     const { term } = this
     if (term === undefined) return
-    const sentence = `${this.#parts.settings.name} no longer leads. ${why}`
+    const sentence = `${this.#parts.settings.name} is no longer the leader. ${why}`
     this.#trouble = this.trouble
     this.term = undefined
     this.leader = undefined

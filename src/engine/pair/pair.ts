@@ -138,12 +138,16 @@ export class Pair implements Leadership, PairFace {
     if (!election.hasAsked) return
     const { trouble, role, roster } = election
     const leaderless =
-      role === 'detached' ? `${settings.name} finds no leader: nothing is switched off or shut down.` : undefined
+      role === 'detached'
+        ? `${settings.name} cannot find a leader, so it will not switch off or shut down anything.`
+        : undefined
     const unavailable =
-      trouble === undefined ? leaderless : `${settings.name} cannot use etcd, so it switches nothing off. ${trouble}`
+      trouble === undefined
+        ? leaderless
+        : `${settings.name} cannot use etcd, so it will not switch anything off. ${trouble}`
     this.#observe('WatchdogEtcdUnavailable', settings.name, unavailable)
     if (role !== 'leader' || trouble !== undefined) return
-    const flapping = `The lead has changed ${FLAPS} times within ${spell(FLAPS_WITHIN_MS)}.`
+    const flapping = `The leader has changed ${FLAPS} times within ${spell(FLAPS_WITHIN_MS)}.`
     this.#observe('WatchdogPairFlapping', '', isFlapping(state(), clock.now()) ? flapping : undefined)
     this.#observe('WatchdogPairDegraded', '', roster.degradation())
     this.#observe('WatchdogPairMismatch', '', roster.mismatch())

@@ -1,6 +1,7 @@
 import { type Anchor, anchored, decodeRow, pairMsAt } from '../../core/pair/pair-time.ts'
 import { type Entries, HEAD, type Head, parseHead } from '../../core/pair/records.ts'
 import { adoptRows } from '../../core/pair/rows.ts'
+import { count } from '../../core/phrase.ts'
 import type { Change } from '../../core/state/types.ts'
 import type { At } from '../../core/time.ts'
 import type { PairParts, Position } from './parts.ts'
@@ -106,7 +107,7 @@ export class Replica {
     this.#anchor = anchor
     if (adopted !== undefined) {
       const { changes, unreadable } = adopted
-      const doubt = `The row ${unreadable[0]} in etcd cannot be used (${unreadable.length} in all).`
+      const doubt = `The row ${unreadable[0]} in etcd cannot be used (${count(unreadable.length, 'unreadable row')} in total).`
       return { anchor, count: foundCount, rows: changes, doubt: unreadable.length === 0 ? undefined : doubt }
     }
     if (this.#count === 0 && foundCount === 0) return { anchor, count: 0, doubt: storeLost }

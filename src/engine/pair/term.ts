@@ -132,7 +132,7 @@ export class Term {
     if (!done.ok) {
       this.#answer(
         this.#asking.length,
-        failure('not-leader', `etcd has not confirmed that this instance leads. ${done.sentence}`),
+        failure('not-leader', `etcd has not confirmed that this instance is the leader. ${done.sentence}`),
       )
       return this.#note(done.sentence)
     }

@@ -119,7 +119,7 @@ export class PatchingService implements Patching {
     const { guest, points, own } = found
     const { clock, ownAddresses } = this.#parts
     if (guest.running !== true)
-      return refuse(`${guest.name} is not running, so another machine answers at its address.`)
+      return refuse(`${guest.name} is not running. If its address responds, that is a different machine.`)
     const isSelf = runsWatchdog(guest, ownAddresses())
     const snapshot = snapshotName(new Date(clock.now().wallMs).toISOString())
     const taken = await this.#change(found, { do: 'take-snapshot', snapshot, description: SNAPSHOT_DESCRIPTION })
@@ -183,5 +183,7 @@ export class PatchingService implements Patching {
 }
 
 function noView(cluster: string): Failure {
-  return refuse(`No node of cluster ${cluster} reports quorum and its guests now: see \`proxmox-watchdog cluster\`.`)
+  return refuse(
+    `The guests of cluster ${cluster} cannot be listed, because no node with quorum is responding. See \`proxmox-watchdog cluster\`.`,
+  )
 }

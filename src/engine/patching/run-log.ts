@@ -72,7 +72,7 @@ export class RunLog {
     if (next === undefined) return
     await clock.sleep(Math.max(0, leftMs(next)), signal)
     if (signal.aborted) return
-    const error = `Ansible has reported nothing for ${spell(MAX_QUIET_MS)}: it hangs, or was killed.`
+    const error = `Ansible has reported nothing for ${spell(MAX_QUIET_MS)}. It may be stuck or may have been killed.`
     this.report({ run: next.id, guests: [], ended: true, error })
   }
 }

@@ -63,10 +63,12 @@ function unitParts({ state, clock, ups }: RehearsalParts, policy: UpsPolicy, nam
   const held = logins.filter(([, login]) => login.held).map(([host]) => host)
   if (refused !== undefined) parts.push(failed(name, refused))
   else if (logins.length === 0) {
-    parts.push(hint(name, 'No login is configured: its primary will not wait for any host before it cuts the power.'))
+    parts.push(
+      hint(name, 'No login is configured, so its NUT primary will not wait for any host before it cuts the power.'),
+    )
   } else if (held.length < logins.length)
     parts.push(failed(name, 'The watchdog is not logged in to its upsd for every host.'))
-  else parts.push(ok(name, `Its primary waits for ${list(held)} before it cuts the power.`))
+  else parts.push(ok(name, `Its NUT primary waits for ${list(held)} before it cuts the power.`))
   return parts
 }
 
@@ -97,10 +99,13 @@ function accessParts({ cluster, lacks }: PowerSite): RehearsedPart[] {
 }
 
 function haParts({ cluster, ha }: PowerSite): RehearsedPart[] {
-  if (ha.quiet) return [ok(cluster, 'HA manages nothing: no node fences itself.')]
+  if (ha.quiet) return [ok(cluster, 'HA manages no resources, so no node will fence itself.')]
   const managed = ha.services.length === 0 ? 'no resources' : list(ha.services.map(({ sid }) => sid))
   if (ha.way === 'none') return [hint(cluster, `HA (${managed}) stays armed: ${ha.why ?? 'it cannot be disarmed'}.`)]
-  const how = ha.way === 'disarm' ? 'is disarmed' : 'is set to ignored, which holds the watchdogs for ten minutes more,'
+  const how =
+    ha.way === 'disarm'
+      ? 'is disarmed'
+      : 'is set to ignored, which leaves the watchdogs active for another ten minutes,'
   return [ok(cluster, `HA (${managed}) ${how} before the first node shuts down, and armed again afterwards.`)]
 }
 
@@ -133,7 +138,7 @@ async function wayDown(parts: RehearsalParts, host: string, way: 'api' | 'ssh'):
     const shell = parts.shells().find((each) => each.cluster === site.cluster && each.reaches(node.node))
     if (shell === undefined) return failed(host, 'SSH to it is not configured.')
     const looked = await shell.look(node.node)
-    return looked.ok ? ok(host, 'SSH reaches it.') : failed(host, `SSH: ${looked.sentence}`)
+    return looked.ok ? ok(host, 'It is reachable over SSH.') : failed(host, `SSH: ${looked.sentence}`)
   }
   const watch = parts.watches().find(({ cluster }) => cluster === site.cluster)
   const own = watch?.endpoints().find((endpoint) => endpoint.node === node.node)

@@ -14,7 +14,7 @@ export type FpingRound = {
   readonly env: Readonly<Record<string, string>>
 }
 
-const NO_TIME = 'the round leaves no time to wait for ICMP answers'
+const NO_TIME = 'the check interval is too short to wait for ping replies'
 
 /**
  * Pings all addresses once, then pings those that did not reply in a second run, together with the loopback addresses.
@@ -42,7 +42,8 @@ export async function fpingRound(round: FpingRound): Promise<EchoReport | 'missi
   if (!lookPlan) return { ...swept, distrust: NO_TIME, waitedMs: 0, leftOut }
   const fitting = again.slice(0, lookPlan.capacity)
   const looked = await look({ addresses: fitting, plan: lookPlan, budgetMs: lookMs, signal, env })
-  if (looked === 'missing') return { ...swept, distrust: 'fping was removed in mid-round', waitedMs: 0, leftOut }
+  if (looked === 'missing')
+    return { ...swept, distrust: 'fping was uninstalled during the check', waitedMs: 0, leftOut }
   const waitedMs = plan.tryMs + lookPlan.tryMs * lookPlan.tries
   return { ...merge(swept, looked), waitedMs, leftOut }
 }
@@ -180,13 +181,13 @@ function readUnsent(stderr: string): Map<string, string> {
  */
 function distrustOf({ end, stderr, timedOut, aborted }: ChildOutcome, unanswered: number): string | undefined {
   if (aborted) return 'the round was aborted'
-  if (timedOut) return 'fping hung and was ended'
+  if (timedOut) return 'fping hung and was killed'
   if (end.kind === 'not-started') return end.sentence
-  if (end.kind === 'unkillable') return 'fping hung and could not be ended'
-  if (end.kind === 'signalled') return `fping was killed by ${end.signal} in mid-round`
+  if (end.kind === 'unkillable') return 'fping hung and could not be killed'
+  if (end.kind === 'signalled') return `fping was killed by ${end.signal} during the check`
   if (end.exitCode === 1 || end.exitCode === 2) return undefined
   if (end.exitCode === 0)
-    return unanswered === 0 ? undefined : 'fping contradicts itself: all alive, yet some unreachable'
+    return unanswered === 0 ? undefined : 'fping reported unreachable hosts but exited with code 0'
   const reason = firstLine(stderr)
   return `fping failed with exit code ${end.exitCode}${reason === '' ? '' : `: ${reason}`}`
 }

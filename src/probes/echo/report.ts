@@ -46,9 +46,9 @@ export function judgeEcho(report: EchoReport): (address: string) => EchoAnswer {
     }
     if (leftOut?.has(address)) return broken('too many ICMP targets for one round; raise the check interval')
     if (distrust !== undefined) return broken(distrust)
-    if (!unanswered.has(address)) return broken('nothing was reported about this address')
+    if (!unanswered.has(address)) return broken('the ping program printed no result for this address')
     const canary = CANARIES[isIPv6(address) ? 1 : 0]
-    if (!answeredMs.has(canary)) return broken(`even the loopback address ${canary} did not reply`)
+    if (!answeredMs.has(canary)) return broken(`the watchdog cannot ping its own loopback address ${canary}`)
     const detail = unsentBecause === undefined ? noAnswer : `unreachable (${unsentBecause})`
     return { says: 'silence', proves: 'none', durationMs: waitedMs, detail }
   }

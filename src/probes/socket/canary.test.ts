@@ -36,7 +36,12 @@ describe('the loopback self-test', () => {
 describe('a probe with a self-test', () => {
   test.each([
     ['silence', undefined, 'silence', 'as it was'],
-    ['silence', 'no answer', 'probe-broken', 'the loopback canary did not answer either: no answer'],
+    [
+      'silence',
+      'no answer',
+      'probe-broken',
+      "the watchdog's own connection test failed, so the result is unknown: no answer",
+    ],
     ['life', 'no answer', 'life', 'as it was'],
     ['probe-broken', 'no answer', 'probe-broken', 'as it was'],
   ] as const)('the result %s with self-test error %s becomes %s', async (said, trouble, concluded, detail) => {

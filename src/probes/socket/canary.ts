@@ -77,6 +77,6 @@ export function withCanary<Settings>(probe: Probe<Settings>, canary: Canary): Pr
 
 function withoutSilence(answer: ProbeAnswer, trouble: string): ProbeAnswer {
   if (answer.says !== 'silence') return answer
-  const detail = `the loopback canary did not answer either: ${trouble}`
+  const detail = `the watchdog's own connection test failed, so the result is unknown: ${trouble}`
   return { ...answer, says: 'probe-broken', proves: 'none', detail }
 }

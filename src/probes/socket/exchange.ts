@@ -138,15 +138,15 @@ class RunningExchange {
   #closed(): void {
     // If the connection was never accepted, an error event has already reported the cause.
     if (!this.#accepted) return
-    if (this.#bytes) this.#kernel(`it said only ${quote(this.#bytes)} and closed the connection`)
+    if (this.#bytes) this.#kernel(`it sent only ${quote(this.#bytes)} and closed the connection`)
     else this.#kernel('it accepted the connection and closed it without an answer')
   }
 
   #late(): void {
     const after = formatDuration(Math.round(this.#request.timeoutMs))
     if (!this.#accepted) this.#end({ says: 'silence', proves: 'none', detail: `no answer in ${after}` })
-    else if (this.#bytes) this.#kernel(`only ${quote(this.#bytes)} in ${after}`)
-    else this.#kernel(`it accepted the connection and said nothing in ${after}`)
+    else if (this.#bytes) this.#kernel(`it sent only ${quote(this.#bytes)} in ${after}`)
+    else this.#kernel(`it accepted the connection but sent nothing in ${after}`)
   }
 
   #kernel(detail: string): void {

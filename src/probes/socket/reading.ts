@@ -23,9 +23,9 @@ const MAX_LINE_BYTES = 1024
 export const path = () =>
   z
     .string()
-    .regex(/^\/[\x21-\x7e]*$/, 'a path begins with / and has no blanks')
+    .regex(/^\/[\x21-\x7e]*$/, 'the path must start with / and must not contain spaces')
     .default('/')
-    .describe('The path to ask for. Any answer counts, 401 and 501 too.')
+    .describe('The path to request. Any status code counts as a reply, including 401 and 501.')
 
 /** Builds the smallest HTTP/1.1 request that makes a server respond and then close the connection. */
 export function httpRequest(address: string, port: number, requestPath: string): string {

@@ -101,9 +101,11 @@ async function askOne<Settings extends { readonly timeout: number }>(
     address = resolved.address
   }
   const timeoutMs = giveUpMs - performance.now()
-  if (timeoutMs <= 0) return broken('the round left no time to ask')
+  if (timeoutMs <= 0) return broken('the check interval ended before this probe could run')
   const answer = await ask(target, address, timeoutMs, signal)
   // A missing reply proves nothing if the host was given less than half of its timeout.
   const fair = timeoutMs >= target.settings.timeout / 2
-  return answer.says === 'silence' && !fair ? broken(`the round left too little time (${answer.detail})`) : answer
+  return answer.says === 'silence' && !fair
+    ? broken(`the check interval left too little time (${answer.detail})`)
+    : answer
 }

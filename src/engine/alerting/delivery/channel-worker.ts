@@ -3,6 +3,7 @@ import type { Delivery } from '../../../core/alert-catalog/types.ts'
 import { MAX_WAIT_MS } from '../../../core/alerts/delivery/outcome.ts'
 import { type Bucket, fullBucket, takeOne, untilFreeMs } from '../../../core/alerts/delivery/rate.ts'
 import type { ChannelPolicy } from '../../../core/alerts/policy.ts'
+import { spell } from '../../../core/phrase.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Notifier, ReadBack, SendOutcome, SendRequest } from '../../../ports/notifier.ts'
 import { STORE_RETRY_MS } from '../ledger.ts'
@@ -286,11 +287,11 @@ export async function callNotifier(
 ): Promise<SendOutcome> {
   const outcome = await limited(clock, stop, (signal) => notifier.send(request, signal))
   if (outcome === 'stopped') return uncertain('aborted', 'Sending was cancelled: the watchdog is stopping.')
-  if (outcome === 'overdue') return uncertain('timeout', `No reply within ${CALL_MS / 1000} s.`)
+  if (outcome === 'overdue') return uncertain('timeout', `No reply within ${spell(CALL_MS)}.`)
   if ('failed' in outcome) return uncertain('agent-failed', `The integration failed: ${outcome.failed}`)
   // The notifier reports the expired deadline as an abort.
   if (!outcome.ok && outcome.code === 'aborted') {
-    return stop.aborted ? outcome : { ...outcome, code: 'timeout', sentence: `No reply within ${CALL_MS / 1000} s.` }
+    return stop.aborted ? outcome : { ...outcome, code: 'timeout', sentence: `No reply within ${spell(CALL_MS)}.` }
   }
   return outcome
 }

@@ -218,7 +218,7 @@ function remember({ rows, nowMs }: Work, channel: string, { edit, incidents }: S
 
 function howSent({ edit, update }: Sent, edits: Notifier['edits']): string {
   if (edit === undefined || (edits === 'end' && update !== true)) return 'Delivered by'
-  return edits === 'end' ? 'Its message was withdrawn on' : 'Its message was updated on'
+  return edits === 'end' ? 'The message was withdrawn from' : 'The message was updated on'
 }
 
 /**

@@ -86,7 +86,7 @@ export class Workers {
     if (ended.aborted || this.#giveUp.signal.aborted) return
     const late = [...waiting].join(', ')
     if (late !== '')
-      log('warn', `No reply from ${late} yet: what was being sent there is sent again at the next start.`)
+      log('warn', `No reply from ${late} yet. The pending messages will be sent again at the next start.`)
     this.#giveUp.abort()
   }
 

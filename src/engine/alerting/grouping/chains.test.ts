@@ -37,7 +37,7 @@ describe('a chain', () => {
     expect(counts(site)).toEqual([0, 0, 0])
     await site.pass(5 * MINUTE)
     expect(counts(site)).toEqual([0, 0, 1])
-    expect(site.story('HostDown')).toContain('failed: Nobody has confirmed it for 5 min: the next step is mail.')
+    expect(site.story('HostDown')).toContain('failed: Not confirmed after 5 min, so it is escalated to mail.')
     await site.stop()
   })
 

@@ -177,7 +177,7 @@ function takeStep(
   addLines(
     work,
     about.map(({ id }) => id),
-    [{ kind: 'failed', sentence: `Nobody has confirmed it for ${waited}: the next step is ${names}.` }],
+    [{ kind: 'failed', sentence: `Not confirmed after ${waited}, so it is escalated to ${names}.` }],
   )
   post(work, next, posts, events, about)
 }

@@ -114,7 +114,7 @@ export class Uplink {
     if (!unreachable) return undefined
     this.#down = true
     const names = list(recent.map(([name]) => name))
-    const sentence = `No message can leave the site: ${names} cannot be reached. Messages are queued until the uplink is back.`
+    const sentence = `The internet uplink appears to be down: ${names} cannot be reached. Messages are queued until it is back.`
     return { code: 'uplink-down', sentence }
   }
 

@@ -2,7 +2,7 @@ import type { AlertUpdate } from '../../../core/alert-catalog/types.ts'
 import { canaryMessage } from '../../../core/alerts/delivery/compose.ts'
 import { waitMs } from '../../../core/alerts/delivery/outcome.ts'
 import { nextMinuteMs } from '../../../core/alerts/routing/routing.ts'
-import { list } from '../../../core/phrase.ts'
+import { list, spell } from '../../../core/phrase.ts'
 import type { DrillReport, LegResult } from '../../../ports/alerting.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Message, ReadBack, SendOutcome } from '../../../ports/notifier.ts'
@@ -178,7 +178,7 @@ export class Drills {
 
 function failureOf({ legs }: DrillReport): string {
   const failed = legs.filter(({ ok }) => !ok)
-  if (failed.length === 0) return 'The drill reached nobody: there is no channel.'
+  if (failed.length === 0) return 'The drill failed because no channel is configured.'
   return `The drill failed: ${failed.map(({ channel, sentence }) => `${channel}: ${sentence}`).join(' ')}`
 }
 
@@ -241,7 +241,7 @@ export class Canaries {
       const { note } = sent.outcome
       if (returned === undefined) return withNote(proved(channel, sent.found, accepted), note)
       if (await returned.promise) return withNote(back(channel, this.#took(begunMs)), note)
-      const sentence = `It was accepted but did not come back through the hook within ${RETURN_MS / 1000} s.`
+      const sentence = `It was accepted but did not come back through the hook within ${spell(RETURN_MS)}.`
       return { channel, ok: false, sentence }
     } finally {
       returned?.forget()
