@@ -101,7 +101,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   expect(await run('guests watchdog disable web')).toEqual(shows('ok', /removal.*qm reboot 100/s))
   await expect
     .poll(async () => (await run('alerts list --all --json')).text, { interval: 250, timeout: 120_000 })
-    .toContain('Not reset (guest-patching)')
+    .toContain('(Reason code: guest-patching)')
   expect(calls('/102/status/reset')).toBe(0)
   patching.report({ run: 'r1', guests: [], ended: true })
   await expect

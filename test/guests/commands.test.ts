@@ -91,7 +91,7 @@ test('enable names what is wrong with the guest or the token', async () => {
 })
 
 test.for<[string, SiteSpec, string?]>([
-  ['is not the name', GUARDED, 'yes'],
+  ['does not match the name', GUARDED, 'yes'],
   ['no watchdog device', {}],
   ['action is pause', { web: { watchdog: 'action=pause' } }],
   ['no guest agent', { web: { watchdog: WATCHDOG, agent: false } }],

@@ -88,7 +88,7 @@ test.for<[string, string, Happening]>([
   await happen(site)
   await site.pass(ENOUGH)
   expect(resets(site)).toBe(0)
-  expect(site.said('guest-hung')[0]).toContain(`Not reset (${code})`)
+  expect(site.said('guest-hung')[0]).toContain(`(Reason code: ${code})`)
   expect(site.isHungAlertFiring()).toBe(true)
 })
 
@@ -187,7 +187,9 @@ test('a VM is reset after a last look of 30 seconds, and not after a longer one'
   expect(resets(await lastLook((site) => site.advance(30_000)))).toBe(1)
   const site = await lastLook((site) => site.advance(30_001))
   expect(resets(site)).toBe(0)
-  expect(site.said('guest-hung')).toEqual([expect.stringContaining('(last-look): pve1 answers too slowly')])
+  expect(site.said('guest-hung')).toEqual([
+    expect.stringContaining('pve1 answers too slowly. (Reason code: last-look)'),
+  ])
 })
 
 test.for<[string, string, (site: GuestSite, look: Look) => unknown]>([
@@ -201,7 +203,7 @@ test.for<[string, string, (site: GuestSite, look: Look) => unknown]>([
   ['finds a task that only the cluster lists', 'task', listedAs({ task: { type: 'qmigrate' } })],
 ])('a VM is not reset if the last look %s', async ([, code, happen]) => {
   const site = await lastLook(happen)
-  expect([resets(site), site.said('guest-hung')]).toEqual([0, [expect.stringContaining(`Not reset (${code})`)]])
+  expect([resets(site), site.said('guest-hung')]).toEqual([0, [expect.stringContaining(`(Reason code: ${code})`)]])
 })
 
 test('a VM that has moved to another node by the last look is not reset', async () => {
@@ -249,7 +251,7 @@ test('the boot grace and both budgets hold across restarts of the watchdog', asy
   const keepsHanging = async (minutes: number) => {
     site.restartWatchdog()
     await site.pass(minutes, site.hang)
-    return [resets(site), /Not reset \((.*?)\)/.exec(site.said('guest-hung').at(-1) ?? '')?.[1]]
+    return [resets(site), /\(Reason code: (.*?)\)/.exec(site.said('guest-hung').at(-1) ?? '')?.[1]]
   }
   expect(await keepsHanging(2.5)).toEqual([1, undefined])
   expect(await keepsHanging(3)).toEqual([1, 'boot-grace'])

@@ -172,5 +172,5 @@ test('a replay takes 10,000 dead letters and says so, and the next takes the res
     log: () => {},
   })
   expect(path.replay({}, 'root').sentence).toMatch(/^10000 dead letters .* run it again for the rest\.$/)
-  expect(path.replay({}, 'root').sentence).toBe('1 dead letter is on the way again.')
+  expect(path.replay({}, 'root').sentence).toBe('1 dead letter is being sent again.')
 })

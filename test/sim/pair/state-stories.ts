@@ -19,7 +19,7 @@ export const STATE_STORIES = {
     assert.deepEqual(await site.b.order(PAUSE), {
       ok: false,
       code: 'not-leader',
-      sentence: 'b does not lead. Ask a.',
+      sentence: 'b is not the leader. Ask a.',
       intent: undefined,
     })
     assert((await site.a.order(MAINTENANCE)).ok)
