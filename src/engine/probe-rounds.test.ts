@@ -80,11 +80,11 @@ describe('probing', () => {
       },
       'the probe failed: a bug',
     ],
-    ['answers for nobody', async () => [], expect.stringMatching(/no answer/)],
+    ['returns no results', async () => [], expect.stringMatching(/did not finish in time/)],
     [
-      'answers for somebody else',
+      'returns results for other targets',
       async () => [{ ...life({ id: 'x/bad', address: '', settings: {} }) }],
-      expect.stringMatching(/no answer/),
+      expect.stringMatching(/did not finish in time/),
     ],
   ])('a probe kind that %s is reported as broken only for its own hosts', async (_name, round, detail) => {
     const { rounds } = setUp(round)

@@ -74,7 +74,7 @@ describe('rounds', () => {
     expect(late.map(({ fatal }) => fatal)).toEqual([false, false])
     expect(rounds.health()).toMatchObject({ rounds: 1, lost: 2, lateRounds: 2 })
     await clock.pass(INTERVAL)
-    expect(late.at(-1)).toEqual({ sentence: expect.stringMatching(/lost.*3 in a row/), fatal: true })
+    expect(late.at(-1)).toEqual({ sentence: expect.stringMatching(/skipped.*3 in a row/), fatal: true })
     expect(probing.most).toBe(1)
     await end()
   })
