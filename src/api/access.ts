@@ -5,24 +5,27 @@ export type SocketRoute = {
 }[RouteName]
 
 export type PortRule = {
-  /** `viewer` includes this machine itself, unless `http.read` is `login` or `http.url` names another host. */
+  /** Requests from this machine count as `viewer`, unless `http.read` is `login` or `http.url` names another host. */
   readonly needs: 'viewer' | 'operator' | 'socket'
-  /** For a change whose body has no `by`: what the caller asked for, in the event that names them. */
+  /** Describes the request in the audit event that names the caller. It is set if the body has no `by` field. */
   readonly asks?: string
 }
 
-/** Who may make each call of the socket on the port. A new call does not compile until it is listed here. */
+/**
+ * The role that each route of the socket requires on the HTTP port. A new route does not compile until it is listed
+ * here.
+ */
 export const PORT_RULES: Readonly<Record<SocketRoute, PortRule>> = {
-  // It writes a file wherever the caller says.
+  // A backup writes a file to any path that the caller chooses.
   backup: { needs: 'socket' },
   export: { needs: 'socket' },
-  // Its few places are kept for the command line; the page has a stream of its own.
+  // The limited number of streams is reserved for the command line. The page has its own stream.
   stream: { needs: 'socket' },
-  // Ansible runs beside the watchdog.
+  // Ansible runs on the same machine as the watchdog.
   inventory: { needs: 'socket' },
   reportPatching: { needs: 'socket' },
   restorePoint: { needs: 'socket' },
-  // These contact nodes or show lines of their journals, which is more than a wall display needs.
+  // These routes contact nodes or return lines of their journals, which a wall display does not need.
   audit: { needs: 'viewer' },
   reboots: { needs: 'viewer' },
   nodeWatchdog: { needs: 'viewer' },

@@ -113,7 +113,7 @@ export type AlertReport = z.infer<typeof alertReport>
 
 export const acknowledgement = z.strictObject({ by, comment })
 
-/** What a call that changes something of the alert path answers. */
+/** The response to a request that changes an alert, a silence or a delivery. */
 export const alertAnswer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
 
 export const silence = z.object({
@@ -212,7 +212,7 @@ export const alerting = z.object({
 })
 export type AlertingReport = z.infer<typeof alerting>
 
-/** What of it fits into a health check. */
+/** The summary of the alerting report that a health check includes. */
 export const alertingBrief = z.object({
   firing: counts.describe('alerts that fire, by severity'),
   inbox: z.int(),
@@ -237,7 +237,7 @@ export const legsRequest = z.strictObject({ channel: line(255).optional().descri
 
 export const legsAnswer = z.object({ ok: z.boolean().describe('every one worked'), legs: z.array(drillLeg) })
 
-/** The part of the API that is about alerts and their delivery. */
+/** The API routes for alerts and their delivery. */
 export const ALERT_ROUTES = {
   alerts: {
     method: 'GET',

@@ -105,7 +105,10 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
 })
 export type NodeWatchdogStatusAnswer = z.infer<typeof nodeWatchdogStatus>
 
-/** What could go wrong is nobody's business but that of whoever may open the socket. */
+/**
+ * The routes for the audit and for node watchdogs. They reveal weak points of the site, so they are not part of the
+ * public read-only API.
+ */
 export const AUDIT_ROUTES = {
   audit: {
     method: 'GET',

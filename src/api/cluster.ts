@@ -233,7 +233,7 @@ export const history = z.object({
 })
 export type History = z.infer<typeof history>
 
-/** The part of the API that is about the Proxmox clusters themselves. Answered from what was read last. */
+/** The API routes for Proxmox clusters. Except for the history, they respond with the results of the last poll. */
 export const CLUSTER_ROUTES = {
   clusters: {
     method: 'GET',

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-/** Every way in which the API itself says no: its stable code, the HTTP status, and what it means. */
+/** The errors that the API itself returns. Each stable code maps to an HTTP status and a description. */
 export const API_ERRORS = {
   'bad-request': [400, 'The request does not fit its schema; the sentence says where.'],
   unauthorized: [401, 'The token or the password is missing or wrong.'],

@@ -1,6 +1,6 @@
 import { isRecord } from '../core/json.ts'
 
-/** The former name of each field, by the field's path; `[]` stands for every item of a list. */
+/** Maps the path of each renamed field to its former name. In a path, `[]` stands for every item of a list. */
 type Renamed = Readonly<Record<string, string>>
 
 const OF_OPERATION = { operation: 'intent' }
@@ -8,8 +8,8 @@ const OF_POWER = { operations: 'plans', requests: 'claims' }
 const IN_EVENTS = { 'events[].operation': 'intent' }
 
 /**
- * JSON fields that were released under another name, by the route that answers them or the command that prints them
- * without a watchdog. Schemas, views and screens know the current names only.
+ * The JSON fields that were released under another name. The key is the route that returns them, or the command that
+ * prints them without a running watchdog. Schemas, views and screens use only the current names.
  */
 export const FORMER_FIELDS: Readonly<Record<string, Renamed>> = {
   status: {
@@ -38,8 +38,8 @@ export const FORMER_FIELDS: Readonly<Record<string, Renamed>> = {
 }
 
 /**
- * A copy of `value` with each renamed field of `source` under both names, whichever it had. Older scripts thus understand
- * this version, and the command line understands an older watchdog that has not been restarted yet.
+ * Returns a copy of `value` in which each renamed field of `source` appears under both of its names. This lets older
+ * scripts read this version, and lets the command line read an older watchdog that has not been restarted yet.
  */
 export function withBothNames<Value>(source: string, value: Value): Value {
   return Object.entries(FORMER_FIELDS[source] ?? {}).reduce(

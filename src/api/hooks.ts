@@ -36,14 +36,14 @@ export const genericAlert = z
   })
 export type GenericAlert = z.output<typeof genericAlert>
 
-/** What every hook that takes alerts answers once they are on disk. */
+/** The response of an alert hook. It is sent after the alerts have been written to disk. */
 export const hookAnswer = z.object({
   accepted: z.int().describe('alerts that were stored'),
   rejected: z.int().describe('alerts of the same payload that could not be understood, and are passed on as text'),
   reasons: z.array(z.string()).describe('what was wrong, also in what was accepted anyway'),
 })
 
-/** Tolerant: another version of the program may send more. */
+/** The body of a heartbeat. Unknown fields are ignored, because another version of the program may send more. */
 export const heartbeatBody = z.object({
   status: z.enum(['ok', 'well', 'ill']).default('ok').describe('`ok` and `well` are the same'),
   reasons: z.array(z.string().max(2000)).max(100).default([]).describe('why it is unhealthy'),

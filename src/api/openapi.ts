@@ -149,7 +149,7 @@ function healthCheck(operationId: string, healthy: string): Operation {
   }
 }
 
-/** The GET routes that are not in a route table, because other programs define their form. */
+/** The GET routes that are not in a route table, because other programs define their format. */
 const OTHER_ROUTES: Readonly<Record<string, Operation>> = {
   '/metrics': {
     operationId: 'metrics',
@@ -233,7 +233,7 @@ function inputSchema(schema: z.ZodType): Schema {
   return embedded(z.toJSONSchema(schema, { io: 'input', override: ({ jsonSchema }) => dropNoise(jsonSchema) }))
 }
 
-/** Converts all answers together, so that zod writes a reference wherever one contains a named schema. */
+/** Converts all response schemas together, so that zod writes a reference wherever one contains a named schema. */
 function answerSchemas(answers: readonly z.ZodType[]) {
   const registry = z.registry<{ id: string }>()
   for (const [id, schema] of Object.entries(NAMED)) registry.add(schema, { id })
@@ -249,7 +249,7 @@ function answerSchemas(answers: readonly z.ZodType[]) {
   })
   return {
     components: Object.fromEntries(Object.keys(NAMED).map((name) => [name, embedded(schemas[name] as Schema)])),
-    // As the item of a list, an answer becomes a reference if it has a name, and is written out otherwise.
+    // As the item of a list, a response schema becomes a reference if it has a name, and is inlined otherwise.
     ofAnswer: (answer: z.ZodType) => schemas[answers.indexOf(answer)]?.items as Schema,
   }
 }

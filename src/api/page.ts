@@ -8,19 +8,25 @@ import type { UpdateRunAnswer } from './updates.ts'
 import type { UpsUnit } from './ups.ts'
 
 /**
- * What the page asks beyond the documented API. Both ends ship together, so these may change with any version.
- * No schema is imported here but as a type: a browser loads this file.
+ * The private routes of the web page. The page and the server ship together, so these may change in any version. A
+ * browser loads this file, so it imports schemas only as types.
  */
 export const PAGE_PATHS = {
-  /** GET: an `Update` with everything, or with `?after=VERSION` with what has changed since. For polling. */
+  /**
+   * A GET returns an `Update` with the full overview, or with the changes since `?after=VERSION`. The page polls this
+   * route.
+   */
   overview: '/api/v1/page/overview',
-  /** GET: server-sent events, each `data` an `Update`. The first comes at once; it takes `?after=VERSION`, too. */
+  /**
+   * A GET returns server-sent events whose `data` is an `Update`. The first is sent immediately. The route also accepts
+   * `?after=VERSION`.
+   */
   stream: '/api/v1/page/stream',
-  /** GET: `HostHistory`. */
+  /** A GET returns a `HostHistory`. */
   history: '/api/v1/page/hosts/:host/history',
-  /** GET: `PowerPlan`. May take seconds on a large site. */
+  /** A GET returns a `PowerPlan`. This may take seconds on a large site. */
   plan: '/api/v1/page/plan',
-  /** POST an `Action`: its `Preview`. Changes nothing, and is only for those who may act. */
+  /** A POST of an `Action` returns its `Preview`. It changes nothing, but requires the operator role. */
   preview: '/api/v1/page/preview',
 } as const
 
@@ -30,27 +36,32 @@ export const HEARTBEAT_MS = 2_000
 /** Unix milliseconds on the watchdog's clock. Compare it with `Update.now`, never with the browser's clock. */
 export type Moment = number
 
-/** `unknown`: neither good nor bad, or not known yet. */
+/** The tone `unknown` is used for states that are neither good nor bad, or not known yet. */
 export type Tone = 'ok' | 'unknown' | 'warning' | 'critical'
 
-/** With `due`, it is shown with a countdown: see `withDue` in words/format.ts. */
+/** A sentence for display. If `due` is set, the page adds a countdown (see `withDue` in words/format.ts). */
 export type Sentence = { readonly sentence: string; readonly due?: Moment }
 export type Remark = { readonly tone: Tone; readonly sentence: string }
 
-/** Parts of the overview that are sent whole when they change. */
+/** The parts of the overview that are sent in full whenever they change. */
 export type Sections = {
-  /** Null on an instance that runs alone. `leaderUrl`: the page of the leader, where that is another instance. */
+  /**
+   * The state of the instances, or null if this one runs alone. `leaderUrl` is the page of the leader, if another
+   * instance leads.
+   */
   readonly pair: { readonly instances: readonly Remark[]; readonly leaderUrl?: string } | null
-  /** The first thing on the page. `doing`: what is being done about it. `host`: whom that is about. */
+  /**
+   * The summary at the top of the page. `doing` describes the watchdog's response, and `host` names the affected host.
+   */
   readonly headline: Remark & { readonly doing?: Sentence; readonly host?: string }
-  /** What else is wrong, the worst first. */
+  /** The problems other than the headline, with the most severe first. */
   readonly troubles: readonly Remark[]
-  /** Why notifications do not get through; empty where they do. Stands above everything. */
+  /** The reasons why notifications are not being delivered, if any. The page shows them above everything else. */
   readonly undelivered: readonly Remark[]
   readonly mode: {
     readonly state: 'armed' | 'paused' | 'dry-run'
     readonly sentence: string
-    /** `resume` for `*` would end something: a pause, or a dry-run that was forced. */
+    /** True if `resume` for `*` would end a pause or a forced dry-run. */
     readonly resumable: boolean
   }
   readonly watchdog: {
@@ -58,16 +69,16 @@ export type Sections = {
     readonly started: Moment
     readonly intervalMs: number
     readonly lastRound?: Moment
-    /** Rounds have stopped: what is shown of hosts is old, though the connection is good. */
+    /** True if probe rounds have stopped, so that the host data is old even though the connection works. */
     readonly stale: boolean
-    /** Names of the notification channels, for a drill. */
+    /** The names of the notification channels that a drill can use. */
     readonly channels: readonly string[]
   }
-  /** The banner; `next.due` is what it counts down to. Null without a power failure. */
+  /** The power failure banner, which counts down to `next.due`. It is null if there is no power failure. */
   readonly powerFailure: (Remark & { readonly since: Moment; readonly next?: Sentence }) | null
-  /** Null where no UPS is configured. `plan`: a sentence for each stage. */
+  /** The UPS status, or null if no UPS is configured. `plan` has one sentence for each stage. */
   readonly ups: { readonly units: readonly UnitRow[]; readonly plan: readonly string[] } | null
-  /** Null where host updates are not configured. `hosts`: those that can be updated. */
+  /** The state of host updates, or null if they are not configured. `hosts` lists the hosts that can be updated. */
   readonly updates: {
     readonly schedule: string
     readonly hosts: readonly string[]
@@ -75,99 +86,105 @@ export type Sections = {
     readonly windowClosed: boolean
     readonly run?: UpdateRunRow
   } | null
-  /** Null until Ansible has reported a run. */
+  /** The latest guest patching run, or null until Ansible has reported one. */
   readonly patching: {
     readonly state: PatchRunAnswer['state']
     readonly started: Moment
     readonly sentences: readonly string[]
   } | null
-  /** Pauses, maintenance, outlets held off and disarmed node watchdogs. `end`: the action that ends it. */
+  /**
+   * The active pauses, maintenance periods, power-off requests and disarmed node watchdogs. `end` is the action that
+   * ends each one.
+   */
   readonly requests: readonly { readonly id: string; readonly sentence: string; readonly end?: Action }[]
   readonly silences: readonly SilenceRow[]
-  /** How many alerts are firing; `alerts` may hold fewer. */
+  /** The number of firing alerts. The `alerts` table may list fewer. */
   readonly firing: number
-  /** The last few, newest first. When they change, open details are worth fetching again. */
+  /** The most recent events, newest first. When they change, the page fetches open details again. */
   readonly events: readonly Event[]
 }
 
-/** Parts of the overview that are sent row by row. Each is in the order to show it in: trouble first. */
+/** The parts of the overview that are sent row by row. Each table is in display order, with problems first. */
 export type Tables = {
   readonly hosts: readonly HostRow[]
   readonly devices: readonly DeviceRow[]
   readonly clusters: readonly ClusterRow[]
-  /** Guests that should run and do not. */
+  /** The guests that should be running but are not. */
   readonly guestsDown: readonly GuestRow[]
-  /** What is firing. */
+  /** The firing alerts. */
   readonly alerts: readonly AlertRow[]
 }
 
 export type Overview = Sections & Tables
 
-/** One character of `HostRow.answers` for each round. */
+/** The characters that encode the result of each round in `HostRow.answers`. */
 export const ANSWER = { all: '+', some: '~', none: '-', unknown: '?' } as const
 export const BAR_ROUNDS = 30
 
 export type HostRow = Pick<Host, 'address' | 'cluster' | 'verdict' | 'maxCycles' | 'watchedOnly'> & {
-  /** Its name. */
+  /** The name of the host. */
   readonly id: string
   readonly tone: Tone
   readonly since?: Moment
-  /** Which of its probes replied in up to `BAR_ROUNDS` rounds, oldest first: see `ANSWER`. */
+  /** The probe results of up to `BAR_ROUNDS` rounds, oldest first, with one character per round. */
   readonly answers: string
   readonly watts?: number
-  /** Power cycles in this outage. */
+  /** The number of power cycles in the current outage. */
   readonly cycles: number
   readonly lockedOut: boolean
-  /** Paused by itself, not with all others. */
+  /** True if this host is paused individually. A pause of all hosts does not count. */
   readonly paused: boolean
   readonly inMaintenance: boolean
-  /** What deserves attention, as `status` words it. */
+  /** The warnings about this host, in the same wording as the `status` command. */
   readonly remarks: readonly string[]
-  /** What the watchdog does next; missing for a healthy host. */
+  /** The watchdog's next step for this host. It is missing if the host is healthy. */
   readonly next?: Sentence
-  /** The Proxmox node that it is, in `cluster`: for graphs, reboots and its own watchdog. */
+  /** The name of this host as a Proxmox node of `cluster`. It is used for graphs, reboots and the node watchdog. */
   readonly node?: string
 }
 
 export type DeviceRow = Remark & {
-  /** Its name. */
+  /** The name of the device. */
   readonly id: string
   readonly driver: string
   readonly model?: string
-  /** It is not the pinned device: `accept-device` applies. */
+  /** True if the device is not the one that was pinned, so that `accept-device` applies. */
   readonly replaced: boolean
-  /** It is not responding: its outlets are shown as they were last read. */
+  /** True if the device is not responding. Its outlets then show their last known state. */
   readonly stale: boolean
-  /** In the order of the device. */
+  /** The outlets, in the order in which the device numbers them. */
   readonly outlets: readonly OutletRow[]
 }
 
 export type OutletRow = Pick<Outlet, 'outlet' | 'host' | 'state' | 'watts' | 'overLimit' | 'protected'> & {
-  /** For a `switch` order. */
+  /** The target that a `switch` order uses for this outlet. */
   readonly target: string
   readonly label?: string
-  /** Empty where there is nothing to say. */
+  /** The notes about this outlet, or an empty string if there are none. */
   readonly remarks: string
 }
 
 export type ClusterRow = Pick<Cluster, 'trusted'> & {
-  /** Its name. */
+  /** The name of the cluster. */
   readonly id: string
   readonly tone: Tone
-  /** With its margin: `survives 1 more failure`. */
+  /** The quorum status, including its margin, such as `survives 1 more failure`. */
   readonly quorum: Remark
   readonly qdevice?: Remark
   readonly ha?: Remark
   readonly ceph?: Remark
   readonly guests: string
   readonly nodes: readonly { readonly name: string; readonly online: boolean | null }[]
-  /** A shared one stands once. `sentence`: `2.1 of 7.5 GiB`. */
+  /**
+   * The storages of the cluster. A shared storage is listed once, and `sentence` gives the usage, such as `2.1 of 7.5
+   * GiB`.
+   */
   readonly storages: readonly (Remark & { readonly name: string; readonly usedRatio?: number })[]
   readonly troubles: readonly Remark[]
 }
 
 export type GuestRow = {
-  /** `CLUSTER/qemu/100` */
+  /** An ID of the form `CLUSTER/qemu/100`. */
   readonly id: string
   readonly cluster: string
   readonly vmid: number
@@ -177,12 +194,15 @@ export type GuestRow = {
 
 export type UpdateRunRow = {
   readonly state: UpdateRunAnswer['state']
-  /** Its start, and afterwards its end. */
+  /** The start time of the run, or its end time once it has ended. */
   readonly since: Moment
   readonly progress: string
   readonly doneRatio: number
   readonly sentences: readonly string[]
-  /** Empty once it has ended. `since`: of the host that is being updated, when its step began. */
+  /**
+   * The hosts of the run, or an empty list once it has ended. For the host being updated, `since` is the start of its
+   * current step.
+   */
   readonly hosts: readonly {
     readonly name: string
     readonly text: string
@@ -199,15 +219,15 @@ export type AlertRow = Pick<Alert, 'id' | 'severity' | 'name' | 'summary'> & {
   readonly host?: string
   readonly acknowledgedBy?: string
   readonly muted?: 'silence' | 'inhibition'
-  /** For a silence of this alert. */
+  /** The matchers that would silence this alert. */
   readonly matchers: readonly string[]
 }
 
-/** As many and as long as the request for a silence takes. */
+/** These limits on the number and length of matchers keep a silence request within its schema. */
 const MAX_MATCHERS = 32
 const MATCHER = /^[\w.-]{1,200}="\P{Cc}{0,400}"$/u
 
-/** Every label that a matcher can name, so that no other alert is silenced with it. */
+/** Returns a matcher for every label that can have one, so that the silence does not match other alerts. */
 export function matchersOf(labels: Alert['labels']): string[] {
   return Object.entries(labels)
     .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
@@ -223,9 +243,9 @@ export type SilenceRow = {
   readonly comment: string
 }
 
-/** What has changed; a heartbeat has neither `sections` nor `tables`. Take it in with `applyUpdate`. */
+/** The changes to the overview, which `applyUpdate` merges. A heartbeat has neither `sections` nor `tables`. */
 export type Update = {
-  /** Opaque, for `?after=`. One from before a restart is answered with everything. */
+  /** An opaque value for `?after=`. The server responds to a version from before a restart with the full overview. */
   readonly version: string
   readonly now: Moment
   readonly sections?: Partial<Sections>
@@ -234,10 +254,16 @@ export type Update = {
 
 export type Row = { readonly id: string | number }
 
-/** `rows`: the new and the changed. `order`: every ID, where rows have come, gone or moved. */
+/**
+ * The changes to one table. `rows` holds new and changed rows. `order` lists every ID if rows were added, removed or
+ * moved.
+ */
 export type TableUpdate<T extends Row> = { readonly rows: readonly T[]; readonly order?: readonly T['id'][] }
 
-/** Whatever has not changed stays the same object, so that it need not be drawn again. */
+/**
+ * Merges an update into the overview. Unchanged parts keep their object identity, so that they need not be rendered
+ * again.
+ */
 export function applyUpdate(before: Overview | undefined, { sections, tables }: Update): Overview {
   if (before !== undefined && sections === undefined && tables === undefined) return before
   const changed = Object.entries<TableUpdate<Row>>(tables ?? {}).map(([name, { rows, order }]) => {
@@ -248,30 +274,39 @@ export function applyUpdate(before: Overview | undefined, { sections, tables }: 
   return { ...before, ...sections, ...Object.fromEntries(changed) }
 }
 
-/** Columns of one length, oldest first, as uPlot takes them; null where nothing was measured. Lost in a restart. */
+/**
+ * The recent measurements of a host as columns of equal length, oldest first, in the format of uPlot. Null marks a
+ * missing measurement. The history does not survive a restart.
+ */
 export type HostHistory = {
-  /** Unix seconds. */
+  /** The sample times in Unix seconds. */
   readonly timesS: readonly number[]
-  /** Of the fastest probe that replied. */
+  /** The response time of the fastest probe that got a reply. */
   readonly answerMs: readonly (number | null)[]
   readonly watts: readonly (number | null)[]
 }
 
-/** What `ups plan` says: what would happen if mains failed now, or how the present power failure continues. */
+/**
+ * The forecast that `ups plan` prints: what would happen if mains failed now, or how the current power failure will
+ * continue.
+ */
 export type PowerPlan = {
   readonly title: string
   readonly risks: readonly Remark[]
-  /** `afterMs`: from now. `supposed`: not done by the plan, but assumed to happen to it. */
+  /**
+   * The expected steps. `afterMs` counts from now, and `supposed` marks an assumed outside event rather than an action
+   * of the plan.
+   */
   readonly timeline: readonly { readonly afterMs: number; readonly sentence: string; readonly supposed: boolean }[]
   readonly hosts: readonly {
     readonly host: string
-    /** Missing for one that stays up. */
+    /** The stage that shuts the host down. It is missing if the host stays up. */
     readonly stage?: string
     readonly offAfterMs?: number
     readonly lostPowerAfterMs?: number
     readonly backAfterMs?: number
   }[]
-  /** What becomes of quorum and HA. */
+  /** The effects of the plan on quorum and HA. */
   readonly clusters: readonly string[]
   readonly assumptions: readonly string[]
 }
@@ -288,7 +323,7 @@ export type UpdateAction =
   | { readonly order: 'resume-update'; readonly now?: boolean }
   | { readonly order: 'abort-update'; readonly force?: boolean }
 
-/** Something that a person may do. All but the orders have the fields of their route's path and body. */
+/** An action that a user can take. Actions other than orders have the fields of their route's path and body. */
 export type Action =
   | Unsigned<OrderRequest>
   | UpdateAction
@@ -314,19 +349,20 @@ export type Action =
   | { readonly order: 'force-shutdown'; readonly ups: string }
 
 export type Preview = {
-  /** What it will do. */
+  /** The effects that the action will have. */
   readonly will: readonly string[]
-  /** What speaks against it, in the words of the guards. A person may go ahead in spite of these. */
+  /** The warnings from the guards. The user may proceed in spite of them. */
   readonly against: readonly string[]
-  /** Why it would be refused as things stand. */
+  /** The reason why the action would be refused right now. */
   readonly refused?: { readonly code: string; readonly sentence: string }
-  /** The name that must be typed first, since it cuts power or removes a safety net. */
+  /** The name that the user must type first, because the action cuts power or disables a safety mechanism. */
   readonly typeToConfirm?: string
   /**
-   * Opaque: what it acts on and which guards object. Preview again just before sending. If this differs, a reload or
-   * another person has changed what was agreed to: show the new preview instead.
+   * An opaque digest of the action's targets and of the guards that object. The page previews again just before
+   * sending. If the digest differs, a reload or another user has changed what was confirmed, and the page shows the new
+   * preview instead.
    */
   readonly basis: string
-  /** What to POST to carry it out. The server adds `by`. */
+  /** The POST request that carries out the action. The server adds `by`. */
   readonly call: { readonly path: string; readonly body: object }
 }

@@ -50,7 +50,10 @@ export const rebootsQuery = z.strictObject({
   boot: z.coerce.number().int().min(-50).max(-1).optional().describe('only this one: -1 is the newest'),
 })
 
-/** Lines of a journal may hold anything: whoever may open the socket may read them. */
+/**
+ * The routes for reboot causes. Journal lines may contain sensitive data, so these are not part of the public read-only
+ * API.
+ */
 export const REBOOT_ROUTES = {
   reboots: {
     method: 'GET',

@@ -3,7 +3,7 @@ import { OWN_ALERTS } from '../core/alert-catalog/table.ts'
 import { EVENT_CODES, GUARDS } from '../core/codes.ts'
 import { spell } from '../core/phrase.ts'
 
-/** docs/codes.md, wholly. */
+/** Returns the full text of docs/codes.md. */
 export function renderCodesReference(): string {
   const guards = Object.entries(GUARDS).map(([code, sentence]) => `| \`${code}\` | ${sentence} |`)
   const happenings = Object.entries(EVENT_CODES).map(

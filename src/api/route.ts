@@ -4,16 +4,16 @@ export type Route = {
   readonly method: 'GET' | 'POST'
   readonly path: string
   /**
-   * `both`: the read-only API. `socket`: for whoever may open the Unix socket, and on the port for those whom
-   * `access.ts` names. `port`: only on the port.
+   * Where the route is served. `both` is the read-only API. `socket` is the Unix socket, and also the port for the
+   * roles that access.ts lists. `port` is the HTTP port only.
    */
   readonly on: 'both' | 'socket' | 'port'
   readonly says: string
   readonly query?: z.ZodType
   readonly body?: z.ZodType
   readonly answer: z.ZodType
-  /** An endless answer of server-sent events, each of which carries one `answer`. */
+  /** If set, the response is an endless stream of server-sent events, each of which carries one `answer`. */
   readonly stream?: true
-  /** Answers in the same form with this status where the answer is no. */
+  /** The HTTP status of a refusal. Its body has the same schema as that of a success. */
   readonly noWith?: number
 }

@@ -22,7 +22,7 @@ const backupAnswer = z.object({ file: z.string() })
 
 const exported = z.unknown().describe('the situation as `plan FILE` reads it; holds no secret')
 
-/** The whole API. The server, the client of the command line and the OpenAPI document are made from it. */
+/** All routes of the API. The server, the command-line client and the OpenAPI document are derived from this table. */
 export const ROUTES = {
   status: { method: 'GET', path: '/api/v1/status', on: 'both', says: 'Everything at a glance.', answer: status },
   host: {

@@ -24,7 +24,9 @@ export type Session = z.infer<typeof session>
 export const loginRequest = z.strictObject({ name: z.string().max(256), password: z.string().max(1024) })
 export type LoginRequest = z.infer<typeof loginRequest>
 
-/** Apart from `ROUTES`, so that a watchdog whose page nobody opens never builds these schemas. */
+/**
+ * The login routes. They are kept out of `ROUTES`, so that these schemas are not built until the page is first opened.
+ */
 export const SESSION_ROUTES = {
   session: {
     method: 'GET',
@@ -50,6 +52,8 @@ export const SESSION_ROUTES = {
   },
 } as const satisfies Record<string, Route>
 
-/** A browser is sent here, with `?to=` and the part of the page to come back to, such as `#/alerts/7`. */
+/**
+ * The path that starts an OpenID Connect login. `?to=` gives the part of the page to return to, such as `#/alerts/7`.
+ */
 export const OPENID_START_PATH = '/api/v1/session/openid'
 export const OPENID_CALLBACK_PATH = '/api/v1/session/openid/callback'

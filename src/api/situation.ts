@@ -6,7 +6,10 @@ import type { UpsPolicy } from '../core/state/ups-policy.ts'
 const moment = z.looseObject({ wallMs: z.number(), bootId: z.string(), monoMs: z.number() })
 const rows = z.record(z.string(), z.looseObject({})).default({})
 
-/** In milliseconds or percent. Only where no host is powered by a UPS may they be missing: nothing is reckoned by them. */
+/**
+ * The numeric UPS settings, in milliseconds or percent. They may be missing only if no host is powered by a UPS,
+ * because they are unused then.
+ */
 const UPS_AMOUNTS = [
   'debounceMs',
   'marginMs',
@@ -37,7 +40,10 @@ const ups = z
     }
   })
 
-/** The outline is checked, and every amount that time is reckoned by; what is in a row is what the program itself wrote. Collections left out are empty. */
+/**
+ * The schema of an exported situation. It checks the overall structure and every number used to compute times, but
+ * trusts the rows because the program wrote them. Omitted collections are empty.
+ */
 const situation = z.looseObject({
   format: z.literal(SITUATION_FORMAT),
   version: z.literal(SITUATION_VERSION),
@@ -71,7 +77,7 @@ const situation = z.looseObject({
   }),
 })
 
-/** A situation from parsed JSON, or sentences that say where it is wrong. */
+/** Validates parsed JSON as a situation. On failure it returns messages that name the invalid fields. */
 export function parseSituation(
   json: unknown,
 ):

@@ -2,7 +2,10 @@ import { z } from 'zod'
 
 export const instant = z.iso.datetime().describe('a point in time, UTC')
 
-/** Both clocks: `at` is for people, `agoMs` was measured without the wall clock and is right even if that jumped. */
+/**
+ * A time in the past. `at` is for display. `agoMs` comes from the monotonic clock, so it stays correct if the wall
+ * clock jumps.
+ */
 export const past = z.object({ at: instant, agoMs: z.number().describe('milliseconds since then') })
 export type Past = z.infer<typeof past>
 
@@ -12,13 +15,18 @@ export const future = z.object({
 })
 export type Future = z.infer<typeof future>
 
-/** Who asks, for the history: `cli:root`. The socket does not verify it; on the port it is set from the login. */
+/**
+ * The name of the caller for the event history, such as `cli:root`. The socket does not verify it. On the port it is
+ * set from the login.
+ */
 export const by = z.string().regex(/^[\w.:@-]{1,64}$/, 'letters, digits and . : @ _ - are expected, at most 64')
 
 const ONE_LINE = /^\P{Cc}*$/u
 const ONE_LINE_EXPECTED = 'one line of text is expected'
 
-/** Text without control characters, which would end up in tables and logs. */
+/**
+ * Returns a schema for one line of text. Control characters are rejected, because they would end up in tables and logs.
+ */
 export const line = (max: number) => z.string().min(1).max(max).regex(ONE_LINE, ONE_LINE_EXPECTED)
 
 export const comment = z.string().max(500).regex(ONE_LINE, ONE_LINE_EXPECTED).default('')

@@ -5,7 +5,7 @@ import { withBothNames } from '../api/former-names.ts'
 import type { RouteName } from '../api/routes.ts'
 import type { Result } from '../core/result.ts'
 
-/** The answer of a route as JSON, with the former names of its fields. */
+/** Returns the JSON response of a route, with renamed fields under both their current and former names. */
 export function routeAnswer(
   context: Context,
   route: RouteName,
@@ -22,7 +22,7 @@ export function errorAnswer(context: Context, code: ApiErrorCode, sentence: stri
 
 export type Parsed<T> = Result<{ value: T }>
 
-/** What came from outside, or a sentence that names the field that is wrong. */
+/** Validates untrusted input. On failure it returns a message that names the invalid field. */
 export function parse<T>(schema: z.ZodType<T>, input: unknown): Parsed<T> {
   const result = schema.safeParse(input)
   if (result.success) return { ok: true, value: result.data }
@@ -32,7 +32,7 @@ export function parse<T>(schema: z.ZodType<T>, input: unknown): Parsed<T> {
   return { ok: false, sentence: `${sentences.join('; ')}.` }
 }
 
-/** The body of a call as its schema has it, or a sentence. */
+/** Parses and validates the JSON body of a request, or returns an error message. */
 export async function bodyOf<T>(context: Context, schema: z.ZodType<T>): Promise<Parsed<T>> {
   let body: unknown
   try {
@@ -43,14 +43,14 @@ export async function bodyOf<T>(context: Context, schema: z.ZodType<T>): Promise
   return parse(schema, body)
 }
 
-/** Why a body is too large: how large it is, where that is known, and what is taken. */
+/** Returns the message for an oversized body, with its size (if known) and the limit. */
 export function bodyTooLarge(bytes: number | undefined, maxBytes: number): string {
   const max = grouped(maxBytes)
   if (bytes === undefined) return `The body of the request is larger than ${max} bytes`
   return `The body of the request has ${grouped(bytes)} bytes, and at most ${max} are taken`
 }
 
-/** `4,194,304` */
+/** Formats a number with thousands separators, such as `4,194,304`. */
 export function grouped(count: number): string {
   return count.toLocaleString('en')
 }

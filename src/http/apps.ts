@@ -27,7 +27,7 @@ type AppParts = {
   readonly onFault?: (error: unknown) => void
 }
 
-/** The read-only API: no secrets, and nothing that changes anything. */
+/** Builds the read-only API, which exposes no secrets and changes nothing. */
 function readApp({ daemon, metrics, onFault }: AppParts): Hono {
   const app = baseApp(onFault)
   addProbes(app, daemon, metrics)
@@ -85,7 +85,10 @@ function addReading(app: Hono, daemon: Daemon): void {
   })
 }
 
-/** A history that cannot be read must not take the status with it: that is when it is needed most. */
+/**
+ * Returns the recent events, or none if the history cannot be read. The status is needed most in that case, so it must
+ * not fail too.
+ */
 async function recentEvents(daemon: Daemon) {
   try {
     return await daemon.events({ limit: STATUS_EVENTS })
@@ -94,7 +97,10 @@ async function recentEvents(daemon: Daemon) {
   }
 }
 
-/** The side for the network. Scrapers and health checks are served without loading the page or the logins. */
+/**
+ * Builds the app for the TCP port. It serves scrapers and health checks without loading the code of the page or the
+ * logins.
+ */
 export function tcpApp(parts: AppParts & GuardedParts): Hono {
   const reading = readApp(parts)
   const guarded = onDemand(async () => (await import('./access/guarded-app.ts')).guardedApp(parts, reading))
@@ -106,7 +112,7 @@ export function tcpApp(parts: AppParts & GuardedParts): Hono {
   return app
 }
 
-/** Everything, for whoever may open the socket. */
+/** Builds the app for the Unix socket, which serves every route to any process that can open the socket. */
 export function socketApp(parts: AppParts & { readonly closing: AbortSignal }): Hono {
   const { daemon, closing, onFault } = parts
   const app = readApp(parts)
@@ -126,12 +132,15 @@ export function socketApp(parts: AppParts & { readonly closing: AbortSignal }): 
   return app
 }
 
-/** Changes of copied rows that do not go through the core: the leader makes them, and answers once etcd has them. */
+/**
+ * Restricts changes to replicated rows that bypass the core. Only the leader makes them, and it responds after etcd has
+ * stored them.
+ */
 function addLeaderOnly(app: Hono, pair: PairFace): void {
   for (const name of ['silence', 'endSilence', 'disarmNodeWatchdog', 'armNodeWatchdog'] as const) {
     const { path, noWith } = ROUTES[name]
     app.post(path, async (context, next) => {
-      // An instance that notifies on its own can be silenced on its own.
+      // A detached instance sends its own notifications, so it also manages its own silences.
       if ((name === 'silence' || name === 'endSilence') && pair.status().role === 'detached') return next()
       const sentence = pair.refusal()
       if (sentence !== undefined) return context.json({ ok: false, code: 'not-leader', sentence }, noWith)

@@ -2,7 +2,10 @@ import { type Context, Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { bodyTooLarge, errorAnswer } from './answers.ts'
 
-/** An app without routes, with the headers and errors that all of ours share. `onFault` gets what became a 500. */
+/**
+ * Returns an app without routes that has the common headers and error handling. `onFault` receives each error that
+ * became a 500.
+ */
 export function baseApp(onFault?: (error: unknown) => void): Hono {
   const app = new Hono()
   app.use(async (context, next) => {
@@ -12,7 +15,7 @@ export function baseApp(onFault?: (error: unknown) => void): Hono {
     if (!headers.has('x-content-type-options')) context.header('x-content-type-options', 'nosniff')
   })
   app.onError((error, context: Context) => {
-    // A caller who hangs up in the middle of a body is not an error of ours.
+    // A client that disconnects in the middle of a body is not an internal error.
     if (error !== context.env?.incoming?.errored) onFault?.(error)
     return errorAnswer(context, 'internal', 'Internal error; the watchdog’s log has the details.')
   })
@@ -36,7 +39,7 @@ export function readablePaths(app: Hono): string[] {
   return app.routes.filter(({ method }) => method === 'GET').map(({ path }) => path)
 }
 
-/** An app that costs neither memory nor start time until its first request. */
+/** Loads an app at its first request, so that it costs neither memory nor startup time until then. */
 export function onDemand(load: () => Promise<Hono>): (request: Request, env: unknown) => Promise<Response> {
   let app: Promise<Hono> | undefined
   return async (request, env) => {

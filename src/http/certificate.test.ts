@@ -36,7 +36,7 @@ const checkUntil: typeof until = (holds) =>
     return holds()
   })
 
-it('a renewed certificate is served without a restart, and half of a renewal is not', async () => {
+it('a renewed certificate is served without a restart, and an incomplete renewal is ignored', async () => {
   writeFileSync(tls.certificateFile, second.cert)
   await checkUntil(() => served.notices.length > 0)
   expect(await trusting(first).status('/healthz')).toBe(200)
@@ -49,21 +49,21 @@ it('a renewed certificate is served without a restart, and half of a renewal is 
   expect(served.notices[0]).toMatch(/does not belong to the certificate.*stays in use/)
 })
 
-it('with TLS cookies are secure, bad requests are explained, and plain HTTP gets nothing', async () => {
+it('with TLS, cookies are secure, bad requests are explained, and plain HTTP gets no response', async () => {
   await addUser(served.directory, { name: 'anna', password: PASSWORD, role: 'viewer' })
   expect((await trusting(first).logIn('anna')).headers['set-cookie']?.[0]).toContain('; Secure')
   expect((await trusting(first).call('/healthz', undefined, { big: 'x'.repeat(17_000) })).text).toContain('KiB')
   await expect(new Caller(served.url.replace('https', 'http')).call('/healthz')).rejects.toThrow()
 })
 
-it('connections that never begin a handshake are counted, and make room for others', async () => {
+it('connections that never start a TLS handshake count towards the limit, and are closed to make room', async () => {
   for (let n = 0; n < MAX_CONNECTIONS; n++)
     await once(connect(Number(new URL(served.url).port), '127.0.0.1'), 'connect')
   expect(await trusting(first).status('/healthz')).toBe(200)
   expect(served.notices.join()).toContain('closed to make room')
 })
 
-it('without usable files the port stays closed and the socket works, until they are there', async (test) => {
+it('until the TLS files are usable, the port stays closed and the socket works', async (test) => {
   rmSync(tls.keyFile)
   const { daemon, access } = served
   const http = await serveHttp({ daemon, access, tls, socketPath: join(directory, 's'), port: 0, host: '127.0.0.1' })

@@ -12,11 +12,13 @@ type Pair = { readonly cert: string; readonly key: string }
 type Unusable = CodedFailure<'certificate-unusable'>
 type Notify = ((sentence: string) => void) | undefined
 
-/** Polled, because certbot and Kubernetes swap links, which a watch on the file does not see. */
+/** The files are polled, because certbot and Kubernetes swap symlinks, which a file watch does not detect. */
 export const CERTIFICATE_CHECK_MS = 10_000
 const HANDSHAKE_TIMEOUT_MS = 10_000
 
-/** How to make an HTTPS server that follows its certificate files, or why they cannot be used. */
+/**
+ * Returns a factory for an HTTPS server that reloads its certificate files, or the reason why the files are unusable.
+ */
 export async function httpsFrom(
   files: TlsFiles,
   onNotice: Notify,
@@ -35,7 +37,7 @@ function follow(server: HttpsServer, files: TlsFiles, first: Pair, onNotice: Not
   let reported: string | undefined
   let isReading = false
   const timer = setInterval(async () => {
-    // Reads of a hung mount would pile up, and take the worker threads that probes need.
+    // Reads from a hung mount would pile up and occupy the worker threads that probes need.
     if (isReading) return
     isReading = true
     const read = await readPair(files, inUse)
@@ -50,7 +52,7 @@ function follow(server: HttpsServer, files: TlsFiles, first: Pair, onNotice: Not
   server.once('close', () => clearInterval(timer))
 }
 
-/** Answers `known` itself if the files have not changed. */
+/** Reads and validates the certificate and its key. Returns `known` itself if the files have not changed. */
 async function readPair(
   { certificateFile, keyFile }: TlsFiles,
   known?: Pair,

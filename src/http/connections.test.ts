@@ -8,7 +8,7 @@ import { RawConnection } from '../../test/faces/raw-http.ts'
 import { call, type Serving, serving, until } from '../../test/faces/serving.ts'
 import { Connections, MAX_CONNECTIONS } from './connections.ts'
 
-/** A server whose connections come, ask and are answered as the test says. */
+/** A fake server whose connections, requests and responses are driven by the test. */
 class Crowd {
   readonly server = new EventEmitter()
   readonly said: string[] = []
@@ -35,7 +35,7 @@ class Crowd {
     return Array.from({ length: count }, () => this.come())
   }
 
-  /** Answers how to end the answer. */
+  /** Starts a request, and returns a function that ends its response. */
   ask(socket: Socket, url = '/metrics'): () => void {
     const outgoing = new EventEmitter()
     this.server.emit('request', { socket, url } as IncomingMessage, outgoing as ServerResponse)
@@ -46,7 +46,7 @@ class Crowd {
 const open = (sockets: readonly Socket[]) => sockets.filter(({ destroyed }) => !destroyed).length
 
 describe('when many connections are open', () => {
-  it('the one that is idle for longest goes, and not one that has just come or waits for its answer', () => {
+  it('the longest idle connection is closed first, and new or busy ones are kept', () => {
     const crowd = new Crowd()
     const [first, second, third, ...rest] = crowd.many(256) as [Socket, Socket, Socket, ...Socket[]]
     crowd.ask(first)
@@ -58,7 +58,7 @@ describe('when many connections are open', () => {
     expect([first, second, third].map(({ destroyed }) => destroyed)).toEqual([false, false, true])
   })
 
-  it('there is room for the next though all are busy, and what is brought goes last', () => {
+  it('a new connection is accepted even if all are busy, and hook deliveries are dropped last', () => {
     const crowd = new Crowd()
     const hook = crowd.come()
     crowd.ask(hook, '/hooks/generic')
@@ -72,14 +72,14 @@ describe('when many connections are open', () => {
     expect([hook.destroyed, open(busy)]).toEqual([true, 0])
   })
 
-  it('one that cannot be taken is said, and not what keeps a server from beginning', () => {
+  it('an error from accepting a connection is logged, and an error from listening is not', () => {
     const crowd = new Crowd()
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'listen', code: 'EADDRINUSE' }))
     crowd.server.emit('error', Object.assign(new Error(), { syscall: 'accept', code: 'EMFILE' }))
     expect(crowd.said).toEqual(['New connections cannot be accepted (EMFILE), with 0 open.'])
   })
 
-  it('who holds most of them is said, once a minute', () => {
+  it('the client with the most connections is logged once a minute', () => {
     const crowd = new Crowd()
     crowd.come('10.0.0.9')
     crowd.many(2 * MAX_CONNECTIONS)
@@ -90,7 +90,7 @@ describe('when many connections are open', () => {
   })
 })
 
-describe('a thousand connections that never speak', () => {
+describe('a thousand idle connections', () => {
   const connections: RawConnection[] = []
   let served: Serving
   afterEach(async () => {
@@ -98,7 +98,7 @@ describe('a thousand connections that never speak', () => {
     await served.close()
   })
 
-  it('shut out neither health checks, nor hooks, nor the control socket, and are logged', async () => {
+  it('a thousand idle connections are logged, and block neither health checks, hooks nor the control socket', async () => {
     const daemon = new FakeDaemon()
     daemon.alerting = new FakeAlerting()
     served = await serving(daemon, () => fakeGate())
@@ -114,11 +114,11 @@ describe('a thousand connections that never speak', () => {
   })
 })
 
-describe('a request that is none', () => {
+describe('a malformed request', () => {
   it.each([
     [`GET / HTTP/1.1\r\nx: ${'x'.repeat(20_000)}\r\n\r\n`, '431', '16 KiB'],
     ['hello\r\n\r\n', '400', 'HTTP/1.1'],
-  ])('learns what is wrong with it', async (text, status, words) => {
+  ])('a malformed request gets a response that explains the problem', async (text, status, words) => {
     const served = await serving()
     const connection = new RawConnection(served.url)
     connection.send(text)

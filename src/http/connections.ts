@@ -3,14 +3,17 @@ import type { Socket } from 'node:net'
 import type { ApiError } from '../api/errors.ts'
 
 /**
- * Far more than scrapers and people need, and few enough that a flood leaves the loop its file descriptors. From
- * `COMFORTABLE` on whoever says nothing has to go; `MAX_CONNECTIONS` are never exceeded.
+ * The hard limit on open connections. It is far more than scrapers and users need, but low enough that a flood leaves
+ * file descriptors for the probe loop. Idle connections are already closed at the soft limit below.
  */
 export const MAX_CONNECTIONS = 512
 const COMFORTABLE = 256
-/** Whoever has just come may still be about to speak. */
+/** A new connection gets this long to send its first request before it can be closed as idle. */
 const FIRST_WORD_MS = 1_000
-/** A call that takes longer is one whose answer nobody reads, or whose body does not come. */
+/**
+ * A request that takes longer than this is assumed to be stalled: its body is not arriving, or its response is not
+ * being read.
+ */
 const CALL_MS = 10_000
 const REPORT_MS = 60_000
 
@@ -18,25 +21,25 @@ export type ConnectionRules = {
   /** Called with a sentence for the log, at most once a minute. */
   readonly onNotice?: ((sentence: string) => void) | undefined
   /**
-   * Which calls are given up where everybody is busy: those that only read before those that bring something, and none that
-   * may take as long as it likes.
+   * Classifies a request for eviction when all connections are busy. Reads are dropped before hook deliveries, and
+   * long-running requests are never dropped.
    */
   readonly kindOf: (incoming: IncomingMessage) => 'reads' | 'brings' | 'takes-its-time'
   readonly nowMs?: () => number
 }
 
 /**
- * Makes room for who comes next: the connection that has been idle for longest is closed, whoever holds it. A limit alone
- * would let a few hundred that never speak shut out health checks and alerts.
+ * Limits open connections by closing the one that has been idle longest. With a plain limit, a few hundred idle
+ * connections could lock out health checks and alerts.
  */
 export class Connections {
   readonly #rules: ConnectionRules
   readonly #nowMs: () => number
-  /** Since when each waits for a request, the longest first. */
+  /** The time at which each idle connection started waiting for a request, oldest first. */
   readonly #idle = new Map<Socket, number>()
-  /** Since when each waits for its answer, the longest first. */
+  /** The time at which each busy connection started waiting for its response, oldest first. */
   readonly #busy = { reads: new Map<Socket, number>(), brings: new Map<Socket, number>() }
-  /** With the answers that are under way on each. */
+  /** All open connections, with the responses in flight on each. */
   readonly #open = new Map<Socket, Set<ServerResponse>>()
   #turnedOut = 0
   #reportedMs = Number.NEGATIVE_INFINITY
@@ -50,18 +53,18 @@ export class Connections {
     server.on('error', (error: NodeJS.ErrnoException) => this.#fail(error))
   }
 
-  /** Whether nothing was begun on it that a further answer would garble. */
+  /** Reports whether an error response can be written to the socket without corrupting one that has already started. */
   mayBeAnswered(socket: Socket): boolean {
     const answers = this.#open.get(socket)
     return answers !== undefined && [...answers].every(({ headersSent }) => !headersSent)
   }
 
-  /** Node's own `closeAllConnections` misses those that have not finished a TLS handshake. */
+  /** Closes every connection. Node's `closeAllConnections` misses those that have not finished a TLS handshake. */
   closeAll(): void {
     for (const socket of this.#open.keys()) socket.destroy()
   }
 
-  /** After a TLS handshake requests arrive on a new socket, which takes the place of the one below it. */
+  /** After a TLS handshake, requests arrive on a new socket, which replaces the underlying TCP socket. */
   #secured(socket: Socket): void {
     const ends = ['remotePort', 'remoteAddress', 'localAddress'] as const
     const below = [...this.#idle.keys()].find((each) => ends.every((end) => each[end] === socket[end]))
@@ -104,7 +107,7 @@ export class Connections {
     return this.#letGo(this.#idle, nowMs) || this.#letGo(reads, nowMs - CALL_MS) || this.#letGo(brings, nowMs - CALL_MS)
   }
 
-  /** Closes the first of them if it has been there since `sinceMs` or longer. */
+  /** Closes the oldest connection in `from` if it has been waiting since `sinceMs` or earlier. */
   #letGo(from: ReadonlyMap<Socket, number>, sinceMs: number): boolean {
     const [longest] = from
     if (longest === undefined || longest[1] > sinceMs) return false
@@ -137,7 +140,7 @@ export class Connections {
     this.#turnedOut = 0
   }
 
-  /** What keeps it from listening at all is reported to whoever started it. */
+  /** Logs errors from accepting connections. Errors from listening are returned to the code that started the server. */
   #fail({ syscall, code, message }: NodeJS.ErrnoException): void {
     const nowMs = this.#nowMs()
     if (syscall !== 'accept' || nowMs - this.#reportedMs < REPORT_MS) return
@@ -156,7 +159,7 @@ export class Connections {
 
 const KIBIBYTE = 1024
 
-/** What was wrong with a request that never reached the app, as Node names it: its status, and a sentence. */
+/** The status line and message for a request that never reached the app, keyed by Node's error code. */
 const ANSWERS: Readonly<Record<string, readonly [string, string]>> = {
   HPE_HEADER_OVERFLOW: [
     '431 Request Header Fields Too Large',
@@ -166,11 +169,14 @@ const ANSWERS: Readonly<Record<string, readonly [string, string]>> = {
 }
 const OTHER = ['400 Bad Request', 'This is not an HTTP/1.1 request.'] as const
 
-/** Node would answer with a bare status, from which nobody learns what was too large. */
+/**
+ * Responds to malformed requests with an explanation. Node would send a bare status that does not say what was too
+ * large.
+ */
 export function answerClientErrors(server: Server, connections: Connections): void {
   server.on('clientError', (error: NodeJS.ErrnoException, stream) => {
     const socket = stream as Socket
-    // A client that sent nothing gets no answer, and in the middle of an answer nothing can be said.
+    // A client that sent nothing gets no response, and an error cannot be sent in the middle of another response.
     if (!socket.writable || socket.bytesRead === 0 || !connections.mayBeAnswered(socket)) return socket.destroy()
     const [status, sentence] = ANSWERS[error.code ?? ''] ?? OTHER
     const body = JSON.stringify({ error: { code: 'bad-request', sentence } } satisfies ApiError)

@@ -19,19 +19,19 @@ beforeEach(async () => {
 afterEach(() => served.close())
 
 describe('the control socket', () => {
-  it('is open to its owner and group alone, and gone after closing', async () => {
+  it('the control socket is open only to its owner and group, and is removed on close', async () => {
     expect(statSync(served.socketPath).mode & 0o777).toBe(0o660)
     await served.http.close()
     expect(existsSync(served.socketPath)).toBe(false)
   })
 
-  it('reads like the other side', async () => {
+  it('the control socket serves the same read-only API as the port', async () => {
     const { status, body } = await call(served.socketPath, 'GET', '/api/v1/health')
     expect(status).toBe(200)
     expect(body).toMatchObject({ live: true })
   })
 
-  it('takes an order and hands it over whole', async () => {
+  it('the control socket passes a complete order to the daemon', async () => {
     const order = {
       by: 'cli:root',
       order: 'switch',
@@ -45,7 +45,7 @@ describe('the control socket', () => {
     expect(served.daemon.orders).toEqual([{ ...order, protected: false }])
   })
 
-  it('answers a refusal as 409 with its sentence', async () => {
+  it('the control socket returns a refused order as 409 with the reason', async () => {
     served.daemon.answer = () => ({ ok: false, code: 'protected-outlet', sentence: 'Outlet 4 is protected.' })
     const order = { by: 'cli:root', order: 'switch', target: 'nas', goal: 'cycle', reason: 'test' }
     const { status, body } = await call(served.socketPath, 'POST', '/api/v1/orders', JSON.stringify(order))
@@ -62,14 +62,14 @@ describe('the control socket', () => {
     ['a caller with an escape sequence', '{"by":"\\u001b[31m","order":"resume","target":"*"}'],
     ['a verified OFF', '{"by":"a","order":"switch","target":"p","goal":"on","reason":"x","verify":true}'],
     ['a list', '[]'],
-  ])('refuses %s', async (_, body) => {
+  ])('the control socket rejects %s', async (_, body) => {
     const answer = await call(served.socketPath, 'POST', '/api/v1/orders', body)
     expect(answer.status).toBe(400)
     expect(apiError.parse(answer.body).error.code).toBe('bad-request')
     expect(served.daemon.orders).toEqual([])
   })
 
-  it('refuses a body that is too large', async () => {
+  it('the control socket rejects a body that is too large', async () => {
     const answer = await call(served.socketPath, 'POST', '/api/v1/orders', 'x'.repeat(70_000))
     expect(answer).toMatchObject({
       status: 413,
@@ -77,7 +77,7 @@ describe('the control socket', () => {
     })
   })
 
-  it('reloads, backs up and exports', async () => {
+  it('the control socket serves reload, backup and export', async () => {
     expect(await call(served.socketPath, 'POST', '/api/v1/reload')).toMatchObject({ status: 409, body: { ok: false } })
     const backup = (file: string) => call(served.socketPath, 'POST', '/api/v1/backup', JSON.stringify({ file }))
     expect(await backup('/tmp/copy.db')).toMatchObject({ status: 200, body: { file: '/tmp/copy.db' } })
@@ -87,14 +87,14 @@ describe('the control socket', () => {
   })
 })
 
-describe('what may be in the way of the control socket', () => {
+describe('obstacles to listening', () => {
   let directory: string
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'watchdog-socket-'))
   })
   afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
-  it('a socket that another process answers on stays', async () => {
+  it('a socket that another process is using is left alone', async () => {
     expect(await listenSocket(new Hono(), served.socketPath)).toMatchObject({ ok: false, code: 'socket-in-use' })
     expect(await call(served.socketPath, 'GET', '/api/v1/health')).toMatchObject({ status: 200 })
   })
@@ -115,14 +115,14 @@ describe('what may be in the way of the control socket', () => {
     if (listening.ok) await closeServer(listening.server)
   })
 
-  it('a file that is not a socket stays', async () => {
+  it('a file at the socket path that is not a socket is left alone', async () => {
     const path = join(directory, 'control.sock')
     writeFileSync(path, 'precious')
     expect(await listenSocket(new Hono(), path)).toMatchObject({ ok: false, code: 'socket-not-ours' })
     expect(statSync(path).size).toBe(8)
   })
 
-  it('a path that is too long is refused with its length', async () => {
+  it('a socket path that is too long is rejected with its length', async () => {
     const path = join(directory, 'x'.repeat(100), 'control.sock')
     const listening = await listenSocket(new Hono(), path)
     expect(listening).toMatchObject({ ok: false, code: 'socket-path-too-long' })
@@ -133,7 +133,7 @@ describe('what may be in the way of the control socket', () => {
     if (fits.ok) await closeServer(fits.server)
   })
 
-  it('a directory that is not there is reported', async () => {
+  it('a missing socket directory is reported', async () => {
     const listening = await listenSocket(new Hono(), join(directory, 'missing', 'control.sock'))
     expect(listening).toMatchObject({ ok: false, code: 'socket-failed' })
   })
@@ -159,7 +159,7 @@ describe('what may be in the way of the control socket', () => {
     await http.close()
   })
 
-  it('an address that is not local is reported', async () => {
+  it('a listen address that is not local is reported', async () => {
     const http = await serveHttp({
       daemon: new FakeDaemon(),
       access: served.access,
@@ -171,7 +171,7 @@ describe('what may be in the way of the control socket', () => {
     await http.close()
   })
 
-  it('closing does not wait for a client that never reads its answer', async () => {
+  it('closing the server does not wait for a client that never reads its response', async () => {
     const stuck = request({ socketPath: served.socketPath, path: '/api/v1/events/stream' })
     const answered = new Promise((resolve) => stuck.on('response', resolve))
     stuck.on('error', () => {})

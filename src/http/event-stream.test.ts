@@ -13,7 +13,7 @@ afterEach(async () => {
   await served.close()
 })
 
-/** An open stream: what it has said so far. */
+/** Opens a stream, and collects the events that it receives. */
 async function follow(query = ''): Promise<{ seen: string[]; ids: (number | undefined)[]; gone: () => boolean }> {
   const outgoing = request({ socketPath: served.socketPath, path: `/api/v1/events/stream${query}` })
   open.push(outgoing)
@@ -46,7 +46,7 @@ async function follow(query = ''): Promise<{ seen: string[]; ids: (number | unde
 }
 
 describe('the event stream', () => {
-  it('shows what happens from now on, once and in order', async () => {
+  it('the event stream sends new events once each and in order', async () => {
     served.daemon.report('watchdog-started', 'before')
     const { seen, ids } = await follow()
     for (const name of ['one', 'two', 'three']) served.daemon.report('host-up', name)
@@ -57,7 +57,7 @@ describe('the event stream', () => {
     expect(ids).toEqual([2, 3, 4, 5])
   })
 
-  it('gives first what was missed', async () => {
+  it('the event stream sends missed events first', async () => {
     for (let number = 1; number <= 700; number += 1) served.daemon.report('host-up', `event ${number}`)
     const { seen } = await follow('?after=10')
     served.daemon.report('host-up', 'now')
@@ -65,7 +65,7 @@ describe('the event stream', () => {
     expect([seen[0], seen[689], seen[690], seen.length]).toEqual(['event 11', 'event 700', 'now', 691])
   })
 
-  it('filters', async () => {
+  it('the event stream can be filtered by host', async () => {
     const { seen } = await follow('?host=pve1')
     served.daemon.report('host-up', 'other', { host: 'pve2' })
     served.daemon.report('host-up', 'mine', { host: 'pve1' })
@@ -73,7 +73,7 @@ describe('the event stream', () => {
     expect(seen).toEqual(['mine'])
   })
 
-  it('still streams when nothing can be written', async () => {
+  it('the event stream keeps working when the store cannot be written', async () => {
     const { seen, ids } = await follow()
     served.daemon.storeWorks = false
     served.daemon.report('store-unavailable', 'The disk is full.')
@@ -84,19 +84,19 @@ describe('the event stream', () => {
     expect(ids).toEqual([undefined, 1])
   })
 
-  it('lets go of a client that went away', async () => {
+  it('the event stream unsubscribes when its client disconnects', async () => {
     await follow()
     for (const each of open.splice(0)) each.destroy()
     await until(() => served.daemon.listeners === 1)
   })
 
-  it('ends at closing', async () => {
+  it('the event stream ends when the server closes', async () => {
     const { gone } = await follow()
     await served.http.close()
     await until(gone)
   })
 
-  it('has an end to how many', async () => {
+  it('the number of open event streams is limited', async () => {
     for (let count = 0; count < 64; count += 1) await follow()
     await until(() => served.daemon.listeners === 65)
     expect(await call(served.socketPath, 'GET', '/api/v1/events/stream')).toMatchObject({ status: 429 })

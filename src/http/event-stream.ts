@@ -13,7 +13,7 @@ import { eventOf } from './views/events.ts'
 
 type Query = z.output<typeof streamQuery>
 
-/** Between two signs of life on an idle stream, so that either side notices when the other is gone. */
+/** The interval between keep-alive comments on an idle stream, which let either side notice that the other is gone. */
 const HEARTBEAT_MS = 15_000
 const MAX_STREAMS = 64
 
@@ -48,7 +48,7 @@ export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (
 }
 
 async function pump(tail: EventTail, query: Query, out: Writable): Promise<void> {
-  // This is sent at once, so that the client knows from when on it misses nothing.
+  // This is sent immediately, so that the client knows that it will miss no event from now on.
   out.write(': following\n\n')
   for await (const next of tail) {
     if (!matches(next, query)) continue
@@ -69,13 +69,14 @@ function matches(next: Event, query: Query): boolean {
 type Tailed = Event & { readonly id?: number }
 
 const PAGE = 500
-/** Events that wait for a slow reader; beyond that the history is where to read. */
+/** The maximum number of events buffered for a slow client. Further events are read from the history. */
 const MAX_WAITING = 1000
 const REMEMBERED = 2000
 
 /**
- * What happens from now on, or after an id, in order and once each. A reported event is only the signal to read on in the
- * history, which has the ids; where the history has nothing (the store cannot write) the reported event itself is given.
+ * Yields new events, or those after a given ID, in order and once each. A reported event only triggers a read of the
+ * history, which has the IDs. If the history lacks it because the store cannot be written, the reported event itself is
+ * yielded.
  */
 class EventTail implements AsyncIterable<Tailed> {
   readonly #daemon: Daemon

@@ -25,12 +25,12 @@ type Listening = Result<{ server: Server }, CodedFailure<ListenFailureCode>>
 const HEADERS_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000
 const KEEP_ALIVE_MS = 10_000
-/** How often Node looks for those that are too slow: its own half a minute would let them stay that much longer. */
+/** How often Node checks connections for timeouts. Its default of 30 s would let slow clients stay that much longer. */
 const TIMEOUTS_CHECKED_MS = 1_000
 const CLOSE_GRACE_MS = 1_000
 const SWEEP_MS = 20
 
-/** Takes a request and answers true, or leaves it to the app and answers false. */
+/** Handles a request and returns true, or returns false to pass it on to the app. */
 export type RawHandler = (incoming: IncomingMessage, outgoing: ServerResponse) => boolean
 
 const CONNECTIONS = new WeakMap<Server, Connections>()
@@ -55,7 +55,10 @@ function serverOf(
   return server
 }
 
-/** Resolves when it listens, or with the error that kept it from that. Later errors of the server end nothing. */
+/**
+ * Resolves when the server is listening, or with the error that prevented it. Later server errors do not crash the
+ * process.
+ */
 export function listening(
   server: Server,
   listen: (server: Server) => void,
@@ -67,14 +70,16 @@ export function listening(
   })
 }
 
-/** Takes no new connections, lets answers under way end, and after a second cuts what is left. */
+/**
+ * Stops accepting connections, lets in-flight responses finish, and closes the remaining connections after one second.
+ */
 export function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     const cut = setTimeout(() => {
       server.closeAllConnections()
       CONNECTIONS.get(server)?.closeAll()
     }, CLOSE_GRACE_MS)
-    // A kept-alive connection becomes idle when its answer ends, which may be after the first sweep.
+    // A keep-alive connection becomes idle when its response ends, which may be after the first sweep.
     const sweep = setInterval(() => server.closeIdleConnections(), SWEEP_MS)
     server.close(() => {
       clearTimeout(cut)
@@ -87,15 +92,15 @@ export function closeServer(server: Server): Promise<void> {
 
 export type TcpOptions = {
   readonly port: number
-  /** Every address, IPv6 and IPv4, without it. */
+  /** The address to bind. The default is all IPv6 and IPv4 addresses. */
   readonly host?: string | undefined
   readonly tls?: TlsFiles
   readonly rules: ConnectionRules
-  /** Sees each request before the app. */
+  /** This handler sees each request before the app does. */
   readonly first: RawHandler
 }
 
-/** Serves on a TCP port. */
+/** Serves the app on a TCP port. */
 export async function listenTcp(app: Hono, { port, host, tls, rules, first }: TcpOptions): Promise<Listening> {
   const https = tls && (await (await import('./certificate.ts')).httpsFrom(tls, rules.onNotice))
   if (https?.ok === false) return https
@@ -128,14 +133,14 @@ export async function listenTcp(app: Hono, { port, host, tls, rules, first }: Tc
   }
 }
 
-/** What fits into `sun_path` of unix(7) with its closing zero. */
+/** The longest path that fits into `sun_path` of unix(7), leaving room for the terminating zero. */
 export const MAX_SOCKET_PATH_BYTES = 107
 const SOCKET_MODE = 0o660
 const KNOCK_MS = 1_000
 
 /**
- * Serves on a Unix socket with mode 0660. A socket file that nobody answers on was left by a process that died and is
- * replaced; anything else at the path stays, and is reported.
+ * Serves the app on a Unix socket with mode 0660. A stale socket file left by a dead process is replaced. Anything else
+ * at the path is left alone and reported as an error.
  */
 export async function listenSocket(app: Hono, path: string, onNotice?: (sentence: string) => void): Promise<Listening> {
   const bytes = Buffer.byteLength(path)
@@ -148,7 +153,7 @@ export async function listenSocket(app: Hono, path: string, onNotice?: (sentence
   }
   const inTheWay = await clear(path)
   if (inTheWay !== undefined) return inTheWay
-  // Orders and event streams last as long as they take.
+  // Orders and event streams may take any amount of time.
   const server = serverOf(app, { onNotice, kindOf: () => 'takes-its-time' })
   const error = await listening(server, () => bind(server, path))
   if (error !== undefined) return failed(path, error)
@@ -161,10 +166,10 @@ export async function listenSocket(app: Hono, path: string, onNotice?: (sentence
   return { ok: true, server }
 }
 
-/** The file is made within `listen`, so the mask keeps it closed to others even for the moment before `chmod`. */
+/** Binds the socket. `listen` creates the file, so the umask keeps other users out until `chmod` runs. */
 function bind(server: Server, path: string): void {
   if (!isMainThread) {
-    // The mask belongs to the process and cannot be set from a worker.
+    // The umask belongs to the process and cannot be set from a worker thread.
     server.listen(path)
     return
   }
@@ -202,7 +207,9 @@ async function clear(path: string): Promise<Listening | undefined> {
   return undefined
 }
 
-/** The error of a connection attempt; undefined where somebody took it. Silence counts as somebody. */
+/**
+ * Tries to connect to a socket and returns the error code, or undefined if it is in use. A timeout counts as in use.
+ */
 function knockOn(path: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = connect(path)

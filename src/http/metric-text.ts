@@ -1,29 +1,29 @@
 /**
- * Text is put away in pieces of this length. What grows as one string in the heap is copied by each collection of garbage,
- * and a large site would take longer than its size.
+ * Text is moved into buffers in chunks of this length. One growing string would be copied by each garbage collection,
+ * so the scrape time would grow faster than the site.
  */
 const PIECE_LENGTH = 16_384
 
 /**
- * Prometheus' text format, written straight: a cluster of 500 guests has some 17,000 samples, for each of which a
- * registry would make and look up an object of labels at every scrape.
+ * Writes Prometheus' text format directly. A cluster of 500 guests has about 17,000 samples, and a registry would
+ * create and look up a label object for each of them at every scrape. See
  * https://prometheus.io/docs/instrumenting/exposition_formats/
  */
 export class MetricText {
   readonly #pieces: Buffer[] = []
   #open = ''
 
-  /** Each family once, before its samples. One without samples is well-formed. */
+  /** Writes the header of a metric family. Call it once, before the samples. A family without samples is valid. */
   family(name: string, type: 'gauge' | 'counter', help: string): void {
     this.lines(`# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`)
   }
 
-  /** `labels` as `labelText` makes them; kept by whoever writes several samples of one thing. */
+  /** Writes one sample. `labels` comes from `labelText`, and callers can reuse it for several samples. */
   sample(name: string, labels: string, value: number | boolean): void {
     this.lines(`${name}${labels} ${typeof value === 'number' ? numberText(value) : value ? '1' : '0'}\n`)
   }
 
-  /** `ready` is made of whole lines. */
+  /** Appends text that consists of complete lines. */
   lines(ready: string): void {
     this.#open += ready
     if (this.#open.length >= PIECE_LENGTH) this.#putAway()
@@ -45,13 +45,14 @@ export class MetricText {
   }
 }
 
-/** `{id="qemu/100",state="started"}`; nothing where there are none. */
+/** Formats labels, such as `{id="qemu/100",state="started"}`. Returns an empty string if there are none. */
 export function labelText(labels: Readonly<Record<string, string>>): string {
   let text = ''
   for (const name in labels) {
     text += `${text === '' ? '' : ','}${name}="${escapeLabel(labels[name] ?? '')}"`
   }
-  // `join` makes one piece; a template keeps its parts, which each of a guest's many samples would gather again.
+  // `join` creates a flat string. A template would create a rope, which each of a guest's many samples would traverse
+  // again.
   return text === '' ? '' : ['{', text, '}'].join('')
 }
 

@@ -27,10 +27,10 @@ const operations = Object.entries<Record<string, { operationId: string }>>(docum
   Object.entries(methods).map(([method, operation]) => ({ path, method, ...operation })),
 )
 
-// The keywords of OpenAPI around the schemas are unknown to Ajv.
+// Ajv does not know the OpenAPI keywords around the schemas.
 const ajv = new Ajv2020({ strict: false, validateFormats: false }).addSchema(document, 'api')
 
-/** Returns what is wrong with `value` according to the JSON schema at this place of an operation. */
+/** Returns the ways in which `value` violates the JSON schema at the given place in an operation. */
 function violations(value: unknown, path: string, method: string, place: string) {
   const pointer = `/paths/${encodeURIComponent(path.replaceAll('/', '~1'))}/${method}/${place}`
   const validate = ajv.compile({ $ref: `api#${pointer}/content/application~1json/schema` })
@@ -52,7 +52,7 @@ test('the document lists exactly the routes that the socket, the port and the ho
   const control = socketApp({ daemon, metrics, closing })
   const port = await guardedApp({ daemon, access, control, closing }, baseApp())
   metrics.close()
-  // The wildcards are middleware, the files of the page and its private calls.
+  // The wildcard routes are middleware, the page's files and its private routes.
   const routes = [...control.routes, ...port.routes, ...Object.values(HOOKS)]
     .filter(({ path }) => !path.includes('*'))
     .flatMap(({ method, path }) => method.split(' or ').map((one) => `${one.toLowerCase()} ${path}`))

@@ -16,8 +16,8 @@ afterAll(() => served.close())
 
 const get = (path: string, init?: RequestInit) => fetch(`${served.url}${path}`, init)
 
-describe('the read-only side', () => {
-  it('answers what the schemas promise, and nothing that they would drop', async () => {
+describe('the read-only API', () => {
+  it('read-only responses match their schemas and have no extra fields', async () => {
     served.daemon.current = cycling()
     served.daemon.report('host-down', 'pve2 is dead by all its probes.', { host: 'pve2', guards: ['storm'] })
     const cases = [
@@ -36,7 +36,7 @@ describe('the read-only side', () => {
     }
   })
 
-  it('shows a power operation with its countdown', async () => {
+  it('the API shows a power operation with its countdown', async () => {
     const body = status.parse(await (await get('/api/v1/status')).json())
     const [operation] = body.operations
     expect(operation).toMatchObject({ target: 'pve2', barrier: 'holding', holdEnds: { inMs: 7 * 60_000 } })
@@ -48,7 +48,7 @@ describe('the read-only side', () => {
     expect(body.otherOutlets.map(({ outlet }) => outlet)).toEqual(['3', '4'])
   })
 
-  it('filters events and says what is wrong with a question', async () => {
+  it('the API filters events and explains an invalid query', async () => {
     served.daemon.report('host-up', 'pve1 answers.', { host: 'pve1' })
     const some = events.parse(await (await get('/api/v1/events?host=pve1&limit=5')).json())
     expect(some.events.map(({ code }) => code)).toEqual(['host-up'])
@@ -61,7 +61,7 @@ describe('the read-only side', () => {
     }
   })
 
-  it('knows its hosts by name only', async () => {
+  it('the API returns 404 for anything but the name of a host', async () => {
     for (const name of ['pve9', '..%2f..%2fetc', '%00', '__proto__', 'constructor']) {
       const answer = await get(`/api/v1/hosts/${name}`)
       expect(answer.status, name).toBe(404)
@@ -69,7 +69,7 @@ describe('the read-only side', () => {
     }
   })
 
-  it('does not have what is for the socket alone', async () => {
+  it('the read-only API does not serve the routes of the socket', async () => {
     for (const path of ['/nothing', '/api/v1', '/api/v1/export', '/api/v1/events/stream', '/api/v1/hosts/']) {
       const answer = await get(path)
       expect(answer.status, path).toBe(404)
@@ -86,13 +86,13 @@ describe('the read-only side', () => {
     expect(served.daemon.orders).toEqual([])
   })
 
-  it('answers HEAD without a body', async () => {
+  it('a HEAD request gets a response without a body', async () => {
     const answer = await get('/healthz', { method: 'HEAD' })
     expect(answer.status).toBe(200)
     expect(await answer.text()).toBe('')
   })
 
-  it('fails its health checks with the reasons', async () => {
+  it('failing health checks include the reasons', async () => {
     served.daemon.wrong = { live: false, ready: false, reasons: ['The loop is 95 s late.'] }
     for (const path of ['/healthz', '/readyz']) {
       const answer = await get(path)
@@ -107,7 +107,7 @@ describe('the read-only side', () => {
     expect((await get('/readyz')).status).toBe(200)
   })
 
-  it('outlives garbage, half requests and connections that say nothing', async () => {
+  it('the server survives garbage, partial requests and idle connections', async () => {
     const port = Number(new URL(served.url).port)
     const rubbish = [
       '\u0016\u0003\u0001\u0002',
@@ -127,7 +127,7 @@ describe('the read-only side', () => {
     expect((await get('/healthz')).status).toBe(200)
   })
 
-  it('turns an internal error into a 500 that hides its details, and goes on', async () => {
+  it('an internal error becomes a 500 without details, and the server keeps working', async () => {
     const real = served.daemon.state
     served.daemon.state = () => {
       throw new TypeError('inside')
@@ -141,7 +141,7 @@ describe('the read-only side', () => {
     expect((await get('/metrics')).status).toBe(200)
   })
 
-  it('shows the status even when the history cannot be read', async () => {
+  it('the status is served even if the history cannot be read', async () => {
     const real = served.daemon.events
     served.daemon.events = () => {
       throw new Error('database disk image is malformed')

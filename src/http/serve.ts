@@ -16,30 +16,36 @@ export { SOCKET_NAME } from '../api/socket-name.ts'
 export type HttpOptions = {
   readonly daemon: Daemon
   readonly socketPath: string
-  /** 0 for any free one. */
+  /** The TCP port, or 0 to pick any free one. */
   readonly port: number
-  /** An address of this machine; every address without it. */
+  /** The local address to bind. The default is all addresses. */
   readonly host?: string
-  /** The port speaks HTTPS with these, and nothing at all until they can be used. */
+  /** If this is set, the port serves HTTPS, and it stays closed until the files are usable. */
   readonly tls?: TlsFiles
   readonly access: Access
-  /** Who may hand alerts and heartbeats in, on the TCP side; asked at each call. Without it nobody may. */
+  /**
+   * Returns the gate that authorizes hook requests on the port. It is called for each request. Without it, all hooks
+   * are disabled.
+   */
   readonly hooks?: () => HookGate
   /** Called with each internal error that became a 500. */
   readonly onFault?: (error: unknown) => void
-  /** Called with a sentence for the log when a client keeps itself or others from being served. */
+  /** Called with a log message when a client is rejected or prevents others from being served. */
   readonly onNotice?: (sentence: string) => void
 }
 
 export type Side<Value> = Result<Value, CodedFailure<ListenFailureCode>>
 
 export type Http = {
-  /** Each side stands on its own: a port in use must not keep the watchdog from watching, nor from being ordered. */
+  /**
+   * The socket and the port fail independently, because a port in use must not stop the watchdog from monitoring or
+   * taking orders.
+   */
   readonly socket: Side<{ readonly path: string }>
   tcp(): Side<{ readonly port: number }>
-  /** Tries the port again if it is not served yet; answers what `tcp` answers from then on. */
+  /** Tries again to listen on the port if that failed before, and returns the new result of `tcp`. */
   retryTcp(): Promise<Side<{ readonly port: number }>>
-  /** Graceful: event streams end, answers under way are finished, the socket's file is removed. */
+  /** Shuts down gracefully: it ends event streams, finishes in-flight responses and removes the socket file. */
   close(): Promise<void>
 }
 

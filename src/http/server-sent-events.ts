@@ -6,12 +6,15 @@ import type { Context } from 'hono'
 const HEADERS = {
   'content-type': 'text/event-stream',
   'x-content-type-options': 'nosniff',
-  // Both ask a proxy to pass each event on at once.
+  // These two headers ask proxies to forward each event immediately.
   'cache-control': 'no-store, no-transform',
   'x-accel-buffering': 'no',
 }
 
-/** Starts a stream of server-sent events. `follow` writes to Node's own response, which shows when a reader stalls. */
+/**
+ * Starts a stream of server-sent events. `follow` writes directly to Node's response, so that it can detect a stalled
+ * client.
+ */
 export function streamEvents(context: Context, follow: (out: Writable) => void): Response {
   const { incoming, outgoing } = context.env as HttpBindings
   if (incoming.method === 'HEAD') return context.body(null, 200, HEADERS)

@@ -3,7 +3,7 @@ import { stayConnected } from './data/live.ts'
 import { isKiosk } from './data/route.ts'
 import { Page } from './frame/page.tsx'
 
-// Phones that stay on iOS 16 have everything that the page needs but this.
+// This polyfill is the only one that phones on iOS 16 need.
 Map.groupBy ??= (items, keyOf) => {
   const groups = new Map()
   for (const [index, item] of [...items].entries()) {

@@ -65,7 +65,7 @@ export const LEGS: readonly LegResult[] = [
   { channel: 'prometheus', ok: false, latencyMs: 90_000, sentence: 'It did not come back within 90 s.' },
 ]
 
-/** Every part of the alert path has something to say. */
+/** Returns an alerting status in which every component has data to report. */
 export function busy(over: Partial<AlertingStatus> = {}): AlertingStatus {
   return {
     channels: [
@@ -114,7 +114,7 @@ export function busy(over: Partial<AlertingStatus> = {}): AlertingStatus {
   }
 }
 
-/** A dead host, what it inhibits, an alert of Alertmanager that somebody has, and dead letters. */
+/** Returns fake alerting with a dead host, an alert that it inhibits, an acknowledged alert, and dead letters. */
 export function troubled(): FakeAlerting {
   const alerting = new FakeAlerting()
   alerting.known = busy()

@@ -8,10 +8,12 @@ import { parseJson } from '../../src/core/json.ts'
 type Headers = Record<string, string>
 
 export const PASSWORD = 'correct horse battery'
-/** Makes a request on loopback one that a proxy has forwarded. */
+/** These headers make a loopback request look as if a proxy had forwarded it. */
 export const FORWARDED = { 'x-forwarded-for': '192.0.2.7' }
 
-/** A client of the port that keeps cookies and its CSRF token, as the page does. Unlike `fetch` it can set Host. */
+/**
+ * An HTTP client that keeps cookies and its CSRF token, as the page does. Unlike `fetch`, it can set the Host header.
+ */
 export class Caller {
   readonly cookies = new Map<string, string>()
   readonly headers: Headers
@@ -24,7 +26,7 @@ export class Caller {
     this.#ca = ca
   }
 
-  /** With a body it is a POST. */
+  /** Sends a GET, or a POST if there is a body. */
   async call(path: string, body?: object | string, more: Headers = {}) {
     const url = new URL(path, this.#base)
     const cookie = [...this.cookies].map((pair) => pair.join('=')).join('; ')

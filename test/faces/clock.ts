@@ -1,7 +1,7 @@
 import type { At } from '../../src/core/time.ts'
 
 export const BOOT = 'boot-1'
-/** 2025-03-01 12:00:00 UTC, an hour after boot. */
+/** The fixed test time: 2025-03-01 12:00:00 UTC, one hour after boot. */
 export const NOON: At = { wallMs: Date.UTC(2025, 2, 1, 12), bootId: BOOT, monoMs: 3_600_000 }
 
 export function ago(ms: number): At {

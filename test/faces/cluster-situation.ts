@@ -35,12 +35,15 @@ const must = <T>(value: T | undefined): T => {
   return value
 }
 
-/** What the recorded cluster of three nodes answered, and what it had nothing of: backups, replication, updates. */
+/**
+ * Returns the views of the recorded three-node cluster, plus invented backups, replication and updates, which the
+ * recording lacks.
+ */
 export function healthyViews(): ClusterViews {
   return viewsOf('healthy', ['pve1', 'pve2', 'pve3'])
 }
 
-/** pve3 has lost its power: its peers see it go, and it answers nothing. */
+/** Returns views in which pve3 has lost power. Its peers report it offline, and it does not respond. */
 export function nodeDownViews(): ClusterViews {
   const views = viewsOf('nodedown', ['pve1', 'pve2'])
   const last = healthyViews().views.pve3
@@ -53,7 +56,7 @@ export function nodeDownViews(): ClusterViews {
   return { ...views, views: { ...views.views, pve3: aged(last as NodeView, 3 * MINUTE, errors) } }
 }
 
-/** pve3 is cut off: it sees itself alone, and its rows of the others are of long ago. */
+/** Returns views in which pve3 is isolated. It sees only itself, and its data about the other nodes is stale. */
 export function cutOffViews(): ClusterViews {
   const views = viewsOf('nodedown', ['pve1', 'pve2'])
   const alone = viewOf('healthy', 'pve3')
@@ -109,7 +112,10 @@ function localTo(node: string, status: ClusterStatus): ClusterStatus {
   return { ...status, members: status.members.map((member) => ({ ...member, local: member.name === node })) }
 }
 
-/** The manager was asked in the healthy cluster alone; a minute after the loss it says `unknown`. */
+/**
+ * The manager status was recorded only for the healthy cluster. A minute after losing a node, the manager reports it as
+ * `unknown`.
+ */
 function managerOf(from: Recorded): unknown {
   const read = recorded('healthy/cluster_ha_status_manager_status') as {
     manager_status: { node_status: Record<string, string> }
@@ -172,7 +178,7 @@ const REPLICATION: readonly Replication[] = [
   },
 ]
 
-/** The same view, read so much earlier, and what has been failing since. */
+/** Returns a copy of a view that was read `ms` earlier, with the errors that have occurred since. */
 function aged(view: NodeView, ms: number, errors: Readonly<Partial<Record<Section, ReadError>>>): NodeView {
   const older = Object.entries(view).map(([name, value]) => {
     const isRead = typeof value === 'object' && 'at' in value
@@ -185,7 +191,7 @@ function earlier({ wallMs, bootId, monoMs }: At, ms: number): At {
   return { wallMs: wallMs - ms, bootId, monoMs: monoMs - ms }
 }
 
-/** A cluster of any size: each node sees all of it. */
+/** Returns the views of a cluster of the given size, in which each node sees all the others. */
 export function largeViews(nodes: number, guests: number): ClusterViews {
   const [name] = healthyViews().views.pve1?.resources?.value.guests ?? []
   const base = viewOf('healthy', 'pve1')

@@ -3,7 +3,10 @@ import { MAIN } from './program.ts'
 
 export type Ended = { readonly code: number | null; readonly out: string; readonly err: string }
 
-/** The real program as a process, with the environment given and nothing of ours that could change its words. */
+/**
+ * Runs the real program as a child process, in a clean environment so that the tester's settings cannot change its
+ * output.
+ */
 export class CommandLine {
   readonly child: ChildProcessWithoutNullStreams
   readonly ended: Promise<Ended>

@@ -16,10 +16,10 @@ import type { KeyState } from '../../src/ports/relay-peer.ts'
 
 const DONE: AlertAnswer = { ok: true, code: 'done', sentence: 'Done.' }
 
-/** What the fake was asked to do: its calls with what they were given. */
+/** A call that the fake recorded: the method name, followed by its arguments. */
 export type Asked = readonly [string, ...unknown[]]
 
-/** An alert path that decides nothing: it shows what a test gives it, and remembers what it was asked and given. */
+/** A fake `Alerting` that returns the data a test gives it, and records the calls it receives. */
 export class FakeAlerting implements Alerting {
   incidents: Incident[] = []
   details: Record<number, Partial<IncidentDetail>> = {}
@@ -110,7 +110,7 @@ export class FakeAlerting implements Alerting {
     return { startedMs: Date.UTC(2025, 2, 1, 12), ok: this.legs.every(({ ok }) => ok), legs: this.legs }
   }
 
-  /** Answers in another turn of the loop, as a commit does. */
+  /** Resolves in a later turn of the event loop, as a real commit does. */
   accept(incoming: readonly Incoming[]): Promise<CommitOutcome> {
     return new Promise((resolve) => {
       setImmediate(() => {
@@ -143,7 +143,10 @@ export class FakeAlerting implements Alerting {
 export const HOOK_TOKEN = 'correct-horse-battery'
 export const RELAY_TOKEN = 'shared-by-both-relays'
 
-/** Lets in whoever shows the token in any of the ways; `own` has a token of its own. */
+/**
+ * Returns a gate that accepts the test token as a bearer token, a basic password or a query parameter. The relay has
+ * its own token.
+ */
 export function fakeGate(over: Partial<HookGate> = {}): HookGate {
   const shows = (wanted: string) => (authorization: string | undefined, query?: string) =>
     authorization === `Bearer ${wanted}` ||

@@ -11,7 +11,7 @@ import type {
 
 const REFUSED = { ok: false, code: 'not-supported', sentence: 'This test asks for nothing like it.' } as const
 
-/** A cluster that is asked by nobody: it shows the views that a test gives it, and remembers what history was asked for. */
+/** A fake `ClusterWatch` that returns the views a test gives it, and records history queries. */
 export class FakeCluster implements ClusterWatch {
   known: ClusterViews
   pollMs = 15_000

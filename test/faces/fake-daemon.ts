@@ -11,7 +11,7 @@ import { ago, HOUR, NOON, SECOND } from './clock.ts'
 import { FakeAlerting } from './fake-alerting.ts'
 import { calm } from './situation.ts'
 
-/** A daemon that decides nothing: it shows the state that a test gives it, and remembers what was ordered. */
+/** A fake `Daemon` that returns the state a test gives it, and records the orders it receives. */
 export class FakeDaemon implements Daemon {
   readonly about = {
     version: '0.1.0',
@@ -150,7 +150,10 @@ export class FakeDaemon implements Daemon {
     return this.#listeners.size
   }
 
-  /** As after a commit: in the history first (where that can be written), then to the listeners. */
+  /**
+   * Reports an event as a commit would: it is added to the history (if the store works), and then sent to the
+   * listeners.
+   */
   report(code: EventCode, sentence: string, about: Partial<Event> = {}): void {
     const event: Event = { code, severity: EVENT_CODES[code][0], at: this.clock, sentence, ...about }
     if (this.storeWorks) this.history.push({ ...event, id: this.history.length + 1 })

@@ -17,7 +17,7 @@ if (missing !== undefined) console.warn(`skipped: the dashboards with a real Pro
 const dashboards = Object.values(generatedDashboards()).map((text) => JSON.parse(text))
 const [CLUSTER, WAIT] = ['main', 100]
 
-/** As docs/prometheus-setup.md has it: the job names and `instance` are what the dashboards go by. */
+/** This matches docs/prometheus-setup.md, because the dashboards depend on the job names and on `instance`. */
 const scraping = (watchdog) => `
 global: { scrape_interval: 500ms, evaluation_interval: 500ms }
 rule_files: [rules.yml]
@@ -67,7 +67,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
     return answer.data
   }
 
-  /** The values that Grafana offers, asked as it asks for them; a variable may speak of those before it. */
+  /** Returns the values that Grafana would offer for each variable. A variable may refer to earlier ones. */
   const valuesOf = async ({ templating }) => {
     const values = { __range: '1m', __rate_interval: '10s' }
     for (const { name, type, query, allValue, multi } of templating.list) {
@@ -86,8 +86,8 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
   const filled = (text, values) => text.replace(/\$(\w+)/g, (whole, name) => values[name] ?? whole)
 
   /**
-   * Each is asked until it has answered with something that its legend can name. What never does is left. The watchdog first
-   * asks a node for its updates at a random time within a minute, however fast the machine is.
+   * Retries each query until it returns a series that its legend can name, and returns the queries that never do. The
+   * watchdog first polls a node's updates at a random time within a minute, however fast the machine is.
    */
   const withoutData = async (asked) => {
     let left = asked
@@ -109,7 +109,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
 
   const isAboutTrouble = (expr) => expr.includes('ALERTS{')
 
-  it('has data for every panel while everything is healthy', async () => {
+  it('every Grafana panel has data while the site is healthy', async () => {
     const asked = []
     for (const dashboard of dashboards) {
       const values = await valuesOf(dashboard)
@@ -120,7 +120,7 @@ describe.skipIf(missing !== undefined)('a real Prometheus that scrapes the lab a
     expect(await withoutData(asked)).toEqual([])
   })
 
-  it('has power cycles, battery and alerts to show once there are some', async () => {
+  it('the Grafana panels show power cycles, the battery and alerts once there are some', async () => {
     const cycle = { by: 'test', order: 'switch', target: 'pve4', goal: 'cycle', reason: 'to see it', holdMs: 500 }
     expect(await daemon.order(cycle)).toMatchObject({ ok: true })
     await daemon.reports('cycle-begun')

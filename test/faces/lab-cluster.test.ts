@@ -15,7 +15,7 @@ let lab: Lab
 let watch: ClusterWatch
 let served: Serving
 
-/** The real client asks the lab's API over TLS; the faces show what it read. */
+/** The real client polls the lab's API over TLS, and the tests check what the HTTP API then serves. */
 beforeAll(async () => {
   lab = await startLab({ spec: homeLabWithCluster(), network: await claimNetwork(), ports: FREE_PORTS, timeScale: 1 })
   const clock = new SystemClock()
@@ -50,8 +50,8 @@ afterAll(async () => {
 const text = async (path: string) => (await fetch(`${served.url}${path}`)).text()
 const json = async (path: string) => JSON.parse(await text(path))
 
-describe('the faces in front of a lab', () => {
-  it('show the cluster, its margin and its guests', async () => {
+describe('the HTTP API on a lab cluster', () => {
+  it('the API shows the lab cluster, its quorum margin and its guests', async () => {
     const [cluster] = clusters.parse(await json('/api/v1/clusters')).clusters
     expect(cluster).toMatchObject({ name: 'home', trusted: true, viewsAgree: true })
     expect(cluster?.quorum?.survivesFailures).toBeGreaterThan(0)
@@ -59,7 +59,7 @@ describe('the faces in front of a lab', () => {
     expect(guests.parse(await json('/api/v1/clusters/home/guests')).guests.length).toBeGreaterThan(0)
   })
 
-  it('scrape by both names', async () => {
+  it('the lab cluster can be scraped under both sets of metric names', async () => {
     const pve = await text('/pve')
     expect(pve).toMatch(/^pve_up\{id="cluster\/\w+"\} 1$/m)
     expect(pve).toMatch(/^pve_up\{id="node\/pve1"\} 1$/m)
@@ -67,13 +67,16 @@ describe('the faces in front of a lab', () => {
     expect(await text('/metrics')).toMatch(/^proxmox_watchdog_cluster_quorate\{cluster="home"\} 1$/m)
   })
 
-  it.each(['cpu', 'mem', 'disk', 'net', 'load'])('ask for the history of %s', async (metric) => {
-    const answer = history.parse(await json(`/api/v1/history?metric=${metric}`))
-    expect(answer).toMatchObject({ target: 'cluster', timeframe: 'hour', resolutionS: 60, missing: [] })
-    expect(answer.lines[0]?.avg).toBeGreaterThan(0)
-  })
+  it.each(['cpu', 'mem', 'disk', 'net', 'load'])(
+    'the API returns the %s history of the lab cluster',
+    async (metric) => {
+      const answer = history.parse(await json(`/api/v1/history?metric=${metric}`))
+      expect(answer).toMatchObject({ target: 'cluster', timeframe: 'hour', resolutionS: 60, missing: [] })
+      expect(answer.lines[0]?.avg).toBeGreaterThan(0)
+    },
+  )
 
-  it('ask for that of a guest and of a storage', async () => {
+  it('the API returns the history of a guest and of a storage', async () => {
     const [guest] = guests.parse(await json('/api/v1/clusters/home/guests')).guests.filter(({ running }) => running)
     expect(history.parse(await json(`/api/v1/history?metric=cpu&target=${guest?.vmid}`)).target).toBe(guest?.id)
     const [storage] = clusters.parse(await json('/api/v1/clusters')).clusters[0]?.storages ?? []

@@ -4,7 +4,7 @@ import type { InstanceStatus, PairFace, PairStatus } from '../../src/ports/pair.
 
 const REFUSAL = 'wd2 does not lead. Ask wd1.'
 
-/** wd2, which follows wd1 and has lost sight of wd3. */
+/** Returns the pair status of wd2, which follows wd1 while wd3 is not responding. */
 export function following(now: At, more: Partial<PairStatus> = {}): PairFace {
   const sightings = { pve1: { verdict: 'up', answerMs: 0.4, loss: 0.05 } } as const
   const usual = { version: '1.0.0', problems: [], differences: [], heardAt: now, sightings }

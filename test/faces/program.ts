@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 
 const root = join(import.meta.dirname, '../..')
-/** `npm test` builds the program once: that is what people install, and it starts in half the time. */
+/** `npm test` builds the program once, because the build is what users install and it starts in half the time. */
 const built = process.env.BUILT_PROGRAM
 
 export const PROGRAM_FROM_SOURCE = join(root, 'bin/proxmox-watchdog')

@@ -15,11 +15,11 @@ const configurations = blocks.filter((block) => block.includes('scrape_configs:'
 const rules = blocks.filter((block) => block.includes('groups:'))
 
 describe('docs/prometheus-setup.md', () => {
-  it('has what the tests below look at', () => {
+  it('the Prometheus guide contains the examples that these tests check', () => {
     expect([configurations.length, rules.length]).toEqual([3, 1])
   })
 
-  it('speaks of metrics that there are', async () => {
+  it('the Prometheus guide mentions only metrics that exist', async () => {
     const served = await serving()
     served.daemon.watched = [new FakeCluster(healthyViews())]
     const pve = await (await fetch(`${served.url}/pve`)).text()
@@ -45,7 +45,7 @@ describe.skipIf(missing !== undefined)('promtool takes from docs/prometheus-setu
   it.each([
     ...configurations.map((text, index) => [`scrape configuration ${index + 1}`, text, 'config'] as const),
     ...rules.map((text, index) => [`rules ${index + 1}`, text, 'rules'] as const),
-  ])('%s', async (_, text, kind) => {
+  ])('promtool accepts %s from the Prometheus guide', async (_, text, kind) => {
     const file = join(folder, 'file.yml')
     writeFileSync(file, text)
     const promtool = peer('promtool')

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
 
-/** One connection that says exactly what a test wants said, byte by byte. */
+/** A raw TCP connection that sends exactly the bytes that a test specifies. */
 export class RawConnection {
   readonly socket: Socket
   readonly closed: Promise<void>
@@ -14,7 +14,7 @@ export class RawConnection {
       this.text += chunk
       for (const watcher of [...this.#watchers]) watcher()
     })
-    // What the other side does to the connection is what is looked at.
+    // Socket errors are expected, because the tests check how the server ends the connection.
     this.socket.on('error', () => {})
     this.closed = new Promise((resolve) => this.socket.once('close', () => resolve()))
   }
@@ -23,7 +23,7 @@ export class RawConnection {
     this.socket.write(text)
   }
 
-  /** Waits until so many answers have begun. */
+  /** Waits until `count` responses have started, and returns their status codes. */
   answers(count: number): Promise<string[]> {
     return new Promise((resolve) => {
       const look = () => {

@@ -15,14 +15,14 @@ const groups: { rules: Rule[] }[] = parse(readFileSync(RULES, 'utf8')).groups
 const rules = groups.flatMap((group) => group.rules)
 
 describe('alert rules about power', () => {
-  it('are those with begin and end that the watchdog reports itself, with the same severity, and the stages', () => {
+  it('the power rules match the watchdog’s own lasting alerts and their severities, plus the stages', () => {
     const own = Object.entries(POWER_ALERTS).filter(([, { kind }]) => kind === 'condition')
     const reported = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
     const wanted = Object.fromEntries(own.map(([name, { severity }]) => [name, severity]))
     expect(reported).toEqual({ ...wanted, PowerStageBegun: POWER_ALERTS.PowerFailureStage.severity })
   })
 
-  it('speak of metrics and of labels that exist', () => {
+  it('the power rules use only metrics and labels that exist', () => {
     for (const { expr, annotations } of rules) {
       const names = expr.match(/proxmox_watchdog_\w+/g) ?? []
       for (const name of names) expect(Object.keys(METRICS)).toContain(name)
@@ -35,7 +35,7 @@ describe('alert rules about power', () => {
     }
   })
 
-  it('lead to the runbook', () => {
+  it('the power rules link to the runbook', () => {
     const anchors = [...readFileSync(RUNBOOK, 'utf8').matchAll(/^## (\w+)$/gm)].map(([, name]) => name?.toLowerCase())
     for (const { alert, annotations } of rules) {
       expect(annotations.runbook_url).toBe(`docs/runbook.md#${alert.toLowerCase()}`)

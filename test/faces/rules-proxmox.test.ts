@@ -17,13 +17,13 @@ const groups: { rules: Rule[] }[] = parse(readFileSync(RULES, 'utf8')).groups
 const rules = groups.flatMap((group) => group.rules)
 
 describe('alert rules about clusters', () => {
-  it('are those that the watchdog reports itself, with the same severity', () => {
+  it('the cluster rules match the watchdog’s own alerts and their severities', () => {
     const own = Object.entries(CLUSTER_ALERTS)
     const reported = Object.fromEntries(rules.map(({ alert, labels }) => [alert, labels.severity]))
     expect(reported).toEqual(Object.fromEntries(own.map(([name, { severity }]) => [name, severity])))
   })
 
-  it('speak of metrics that exist', () => {
+  it('the cluster rules use only metrics that exist', () => {
     const exported = readFileSync(EXPORTER, 'utf8')
     for (const { expr } of rules) {
       for (const name of expr.match(/proxmox_watchdog_\w+|node_reboot_required/g) ?? []) {
@@ -33,19 +33,19 @@ describe('alert rules about clusters', () => {
     }
   })
 
-  it('name only labels that these have', () => {
+  it('the cluster rules use only labels that their metrics have', () => {
     for (const { expr, annotations } of rules) {
       const names = expr.match(/proxmox_watchdog_\w+|node_reboot_required/g) ?? []
       const known = names.flatMap((name) => METRICS[name as keyof typeof METRICS].labels as readonly string[])
       const words = Object.values(annotations).join(' ')
       for (const [, label] of words.matchAll(/\$labels\.(\w+)/g)) {
-        // A label `job` of ours comes as exported_job: Prometheus has one of its own.
+        // Prometheus renames our `job` label to `exported_job`, because it has a `job` label of its own.
         if (names.length > 0) expect(known).toContain(label?.replace('exported_', ''))
       }
     }
   })
 
-  it('are silenced by the same tags as what the watchdog reports itself', () => {
+  it('the cluster rules are silenced by the same tags as the watchdog’s own alerts', () => {
     const down = rules.find(({ alert }) => alert === 'PveGuestDown')?.expr ?? ''
     expect(down).toContain('tags!~"(.*;)?(no-alert|maintenance)(;.*)?"')
     expect(SILENCED.source).toBe('^(?:.*;)?(?:no-alert|maintenance)(?:;.*)?$')
@@ -55,11 +55,11 @@ describe('alert rules about clusters', () => {
 describe('the runbook', () => {
   const anchors = [...readFileSync(RUNBOOK, 'utf8').matchAll(/^## (\w+)$/gm)].map(([, name]) => name?.toLowerCase())
 
-  it.each(Object.keys(CLUSTER_ALERTS))('says what to do about %s', (name) => {
+  it.each(Object.keys(CLUSTER_ALERTS))('the runbook has a section for %s', (name) => {
     expect(anchors).toContain(name.toLowerCase())
   })
 
-  it('is where the rules lead to', () => {
+  it('the cluster rules link to the runbook', () => {
     for (const { alert, annotations } of rules) {
       expect(annotations.runbook_url).toBe(`docs/runbook.md#${alert.toLowerCase()}`)
     }

@@ -18,7 +18,7 @@ type Rule = {
 const rules: Rule[] = parse(readFileSync(RULES, 'utf8')).groups[0].rules
 
 describe('alert rules', () => {
-  it('are the promised ones', () => {
+  it('the alert rules have the documented names, durations and severities', () => {
     expect(rules.map(({ alert, for: lasting, labels }) => [alert, lasting, labels.severity])).toEqual([
       ['ProxmoxHostDown', '5m', 'critical'],
       ['ProxmoxMaxPowerCycles', undefined, 'critical'],
@@ -32,7 +32,7 @@ describe('alert rules', () => {
     ])
   })
 
-  it('speak of metrics that exist, with labels that they have', () => {
+  it('the alert rules use only metrics and labels that exist', () => {
     for (const { expr, annotations } of rules) {
       const names = expr.match(/proxmox_watchdog_\w+/g) ?? []
       for (const name of names) expect(Object.keys(METRICS)).toContain(name)
@@ -45,7 +45,7 @@ describe('alert rules', () => {
     }
   })
 
-  it('lead to a section of the runbook', () => {
+  it('the alert rules link to a section of the runbook', () => {
     const anchors = [...readFileSync(RUNBOOK, 'utf8').matchAll(/^## (\w+)$/gm)].map(([, name]) => name?.toLowerCase())
     for (const { annotations } of rules) {
       expect(anchors).toContain(annotations.runbook_url?.replace('docs/runbook.md#', ''))

@@ -3,12 +3,12 @@ import type { Canvas } from '../../src/cli/text/canvas.ts'
 import { painter } from '../../src/cli/text/paint.ts'
 import { widthOf } from '../../src/core/layout.ts'
 
-/** A phone, a terminal as it opens, and a wide one. */
+/** The column counts of a phone, a default terminal and a wide terminal. */
 const WIDTHS = [60, 80, 120]
 
 const wordsOf = (text: string) => text.split(/\s+/).map((word) => word.replace(/^\(|[):;,.]+$/g, ''))
 
-/** One screen as it goes into a pipe and at each width, having looked that it fits and that no word is broken. */
+/** Renders a screen for a pipe and at each width, and asserts that it fits and that no word is split. */
 export function atEveryWidth(draw: (canvas: Canvas) => string): string {
   const paint = painter(false)
   const bare = draw({ paint, columns: 0 })

@@ -21,14 +21,14 @@ export type Serving = {
   readonly url: string
   readonly faults: unknown[]
   readonly notices: string[]
-  /** What would be events that name a caller. */
+  /** The audit messages that the real daemon would report as events. */
   readonly recorded: string[]
-  /** Puts these settings in force, over the defaults. */
+  /** Applies these settings on top of the defaults. */
   configure(settings: Settings): void
   close(): Promise<void>
 }
 
-/** Both sides of the API on real sockets, in front of a daemon that the test steers. */
+/** Serves the API on a real port and a real Unix socket, backed by a fake daemon. */
 export async function serving(
   daemon = new FakeDaemon(),
   hooks?: () => HookGate,
@@ -105,7 +105,7 @@ export function call(socketPath: string, method: string, path: string, body?: st
   })
 }
 
-/** Waits until something is so; the test's own time limit is the only one. */
+/** Waits until a condition is true. Only the test's own timeout limits the wait. */
 export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 5))
 }

@@ -5,7 +5,7 @@ import type { HostPolicy, OutletPolicy, Policy } from '../../src/core/state/poli
 import type { DeviceNow, HostNow, State } from '../../src/core/state/types.ts'
 import { ago, BOOT, HOUR, MINUTE, NOON, SECOND } from './clock.ts'
 
-/** The original lab: four Proxmox hosts and a NAS on a strip with six outlets. */
+/** The policy of the example site: four Proxmox hosts and a NAS on a power strip with six outlets. */
 export const POLICY: Policy = {
   ...DEFAULT_POLICY,
   mode: 'act',
@@ -87,7 +87,7 @@ export function hostNow(host: string, verdict: Verdict, failures = 0): HostNow {
   }
 }
 
-/** Outlet 3 is unused and off; the others draw what a small host draws. */
+/** Returns the state of the power strip. Outlet 3 is unused and off, and the others draw as much as a small host. */
 export function stripNow(over: Partial<DeviceNow> = {}): DeviceNow {
   const watts = ['84.2', '61', '70.5', '0', '38', '92.7'].map(Number)
   const readings = watts.map((value, outlet) => {
@@ -107,7 +107,7 @@ export function stripNow(over: Partial<DeviceNow> = {}): DeviceNow {
   }
 }
 
-/** All healthy: everybody answers, nothing is being switched. */
+/** Returns a state in which all hosts are up and no power operation is running. */
 export function calm(over: Partial<State> = {}): State {
   const state = initialState(EMPTY_SNAPSHOT, POLICY, ago(50 * HOUR))
   return {
@@ -130,7 +130,7 @@ export function calm(over: Partial<State> = {}): State {
   }
 }
 
-/** pve2 is dead, its outlet is off, and it stays off for some minutes more. */
+/** Returns a state in which pve2 is down and its outlet stays off for a few more minutes. */
 export function cycling(): State {
   const state = calm()
   const readings = { ...stripNow().readings, '1': { state: 'off', watts: 0, alias: 'Plug 2', at: ago(5 * SECOND) } }

@@ -5,7 +5,10 @@ import type { SiteOptions } from '../sim/updates/site.ts'
 import { UpdateNight } from '../sim/updates/update-night.ts'
 import { FakeDaemon } from './fake-daemon.ts'
 
-/** The real core on a simulated cluster, for the faces of updates. Time passes only when the test moves `night` on. */
+/**
+ * A daemon that runs the real core on a simulated cluster, for testing the interfaces to updates. Time passes only when
+ * the test advances `night`.
+ */
 export class UpdatingDaemon extends FakeDaemon {
   readonly night: UpdateNight
   opensInMs = 0

@@ -6,7 +6,7 @@ import type { UpsPolicy } from '../../src/core/state/ups-policy.ts'
 import { ago, MINUTE, SECOND } from './clock.ts'
 import { POLICY } from './situation.ts'
 
-/** One UPS that feeds all three hosts, which go in two stages. */
+/** A policy with one UPS that powers all three hosts, which shut down in two stages. */
 export const UPS: UpsPolicy = {
   ...DEFAULT_UPS,
   units: [{ name: 'rack', deadMs: 15 * SECOND }],
@@ -24,7 +24,7 @@ export const UPS: UpsPolicy = {
   bootPatienceMs: 5 * MINUTE,
 }
 
-/** On battery for six minutes: the first stage runs, and pve2 is being shut down. */
+/** Returns a state that has been on battery for six minutes. The first stage is running, and pve2 is shutting down. */
 export function onBattery(state: State): State {
   const at = ago(SECOND)
   const since = ago(6 * MINUTE)
@@ -47,7 +47,7 @@ export function onBattery(state: State): State {
   }
 }
 
-/** A failure on battery in which pve2 is as given. */
+/** Returns a power failure on battery in which pve2 has the given progress. */
 export function outageOf(pve2: Partial<HostProgress>): PowerOutage {
   const since = ago(6 * MINUTE)
   const hosts = UPS.hosts.map(

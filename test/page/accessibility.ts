@@ -1,7 +1,10 @@
 import axe from 'axe-core'
 import type { Page } from 'playwright-core'
 
-/** What axe-core finds, by all its default rules in the light theme and by contrast in the dark, and what overflows. */
+/**
+ * Returns the accessibility problems of a page, including horizontal overflow. It runs all default axe-core rules in
+ * the light theme, and the contrast rule in the dark theme.
+ */
 export async function barriersOn(page: Page): Promise<string[]> {
   if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe.source)
   const barriers: string[] = []

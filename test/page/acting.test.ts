@@ -43,7 +43,7 @@ const reported = () =>
     .events.map(({ sentence }) => sentence)
     .join('\n')
 
-test('without a login an action asks for one, and is done only after the right password and an agreement', async () => {
+test('an action without a login asks for one, and runs only after the right password and a confirmation', async () => {
   const page = await visit('', SCREENS.phone)
   await button(page, 'Pause').tap()
   await logIn(dialog(page), 'admin', 'a wrong password')
@@ -59,7 +59,7 @@ test('without a login an action asks for one, and is done only after the right p
   await shows(topBar(page), 'Armed')
 })
 
-test('through a proxy nothing is shown before a login or after it, and a viewer is offered no action', async () => {
+test('through a proxy nothing is shown before login or after logout, and a viewer is offered no action', async () => {
   await using proxy = await ReverseProxy.before(site().url)
   const page = await visit(`${proxy.url}#/hosts/pve1`)
   await shows(headline(page), 'Log in')
@@ -94,7 +94,7 @@ test('maintenance is started and ended with the keyboard alone', async () => {
   }
 })
 
-test('an alert is acknowledged and silenced in the name of who is logged in, and a drill reports each channel', async () => {
+test('an alert is acknowledged and silenced in the name of the logged-in user, and a drill reports each channel', async () => {
   await site().fire({ title: 'Pool tank is degraded' })
   const page = await visit('#/alerts', { as: 'deputy' })
   const alert = row(card(page, 'Firing alerts'), 'Pool tank')
@@ -107,7 +107,7 @@ test('an alert is acknowledged and silenced in the name of who is logged in, and
   expect(await act(card(page, 'Channels'), 'Run a drill')).toContain('discord: ok')
 })
 
-test('a login at the identity provider leads back to where it began, with the role of the group', async () => {
+test('a login at the identity provider returns to the original screen, with the role of the group', async () => {
   const arrive = async (name: string) => {
     const page = await visit('#/hosts/pve2', { leavesFor: provider.issuer })
     await button(page, 'Pause').click()
@@ -126,7 +126,7 @@ test('a login at the identity provider leads back to where it began, with the ro
   await shows((await arrive('outsider')).getByRole('alert'), /group/)
 })
 
-test('with the identity provider dead the page says so, and the local login works', async () => {
+test('the page reports an unreachable identity provider, and the local login still works', async () => {
   await provider.close()
   const page = await visit('#/login')
   await link(page, /Lab SSO/).click()
@@ -182,13 +182,13 @@ test('a protected outlet is refused until that is overridden, and Cancel during 
     { times: 1 },
   )
   await Promise.all([page.waitForResponse('**/preview'), button(dialog(page), 'Power-cycle').click()])
-  // An order would have left before this next preview has come back.
+  // If an order had been sent, it would have left before this next preview returns.
   await button(page, /NAS on/).click()
   await button(dialog(page), 'Check again').waitFor()
   expect(new Set(posted)).toEqual(new Set(['/api/v1/page/preview']))
 })
 
-test('cutting power shows what the guards say and wants the name of the host; the outlet goes off and on', async () => {
+test('cutting power shows the guards and requires the host name, and the outlet then goes off and on', async () => {
   const page = await visit('', { ...SCREENS.phone, as: 'admin' })
   await button(page, /pve4 on/).tap()
   await page.getByLabel('Operation').selectOption('Turn off')
@@ -213,7 +213,7 @@ test('cutting power shows what the guards say and wants the name of the host; th
 
 test('two people who cycle one host at once cut its power once, and one of them is told why', async () => {
   const pages = [await visit('#/hosts/pve3', { as: 'admin' }), await visit('#/hosts/pve3', { as: 'deputy' })]
-  // Both orders wait on their way, so that neither page can have seen the other's.
+  // Hold both orders in flight, so that neither page can have seen the other's.
   const bothSent = Promise.withResolvers<void>()
   let sent = 0
   for (const page of pages) {
@@ -235,7 +235,7 @@ test('two people who cycle one host at once cut its power once, and one of them 
   expect(cutsOf('pve3')).toBe(1)
 })
 
-test('the power plan is rehearsed, and begun after the name of the UPS is typed', async () => {
+test('the power plan is rehearsed, and starts after the name of the UPS is typed', async () => {
   const page = await visit('#/ups', { as: 'admin' })
   expect(await act(card(page, 'UPS'), 'Rehearse')).toMatch(/pve1.*: ok/)
   expect(await act(card(page, 'UPS'), 'Shut down ups', 'ups')).not.toContain('Refused')

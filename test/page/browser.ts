@@ -2,7 +2,7 @@ import { type Browser, type BrowserContextOptions, chromium, type Page } from 'p
 import { PATIENCE_MS } from '../e2e/site/until.ts'
 import { peer } from '../peers/find-peer.ts'
 
-/** Whoever writes a test sets it lower, so that a wrong one fails sooner. */
+/** The timeout for browser actions. Lower it while writing a test, so that a wrong test fails sooner. */
 export const PAGE_PATIENCE_MS = Number(process.env.PAGE_PATIENCE_MS ?? PATIENCE_MS)
 
 export const SCREENS = {
@@ -12,17 +12,20 @@ export const SCREENS = {
   wall: { viewport: { width: 1920, height: 1080 } },
 } as const satisfies Record<string, BrowserContextOptions>
 
-/** Takes the place of Playwright's own list. */
+/** The Chromium features to disable. This list replaces Playwright's own. */
 const DISABLED_FEATURES = [
-  // These reach out to the network.
+  // These features contact the network.
   ...['MediaRouter', 'NetworkTimeServiceQuerying', 'OptimizationHints', 'PreconnectToSearch', 'AimEnabled'],
-  // These get in Playwright's way.
+  // These features interfere with Playwright.
   ...['AvoidUnnecessaryBeforeUnloadCheckSync', 'DestroyProfileOnBrowserClose', 'HttpsUpgrades', 'PaintHolding'],
-  // These draw an address bar that nobody sees, at half a second of CPU for each tab.
+  // These features render an invisible address bar, which costs half a second of CPU per tab.
   ...['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup'],
 ]
 
-/** It reaches loopback and nothing else: no other name or address resolves, and it takes no proxy from the environment. */
+/**
+ * Launches a browser that can reach only loopback. No other name or address resolves, and proxy settings in the
+ * environment are ignored.
+ */
 export function launchBrowser(): Promise<Browser> {
   const found = peer('chromium')
   if ('missing' in found) throw new Error(`There is no browser: ${found.missing}`)
@@ -44,13 +47,13 @@ export function launchBrowser(): Promise<Browser> {
 
 export type Tab = {
   readonly page: Page
-  /** Uncaught errors, and whatever the content security policy had to block. */
+  /** The uncaught errors and content security policy violations of the page. */
   readonly faults: readonly string[]
-  /** Where it has sent requests. */
+  /** The origins to which the page has sent requests. */
   readonly origins: ReadonlySet<string>
 }
 
-/** One person's browser, with cookies and a cache of its own. */
+/** Opens a tab with its own cookies and cache, as a separate user would have. */
 export async function openTab(browser: Browser, options: BrowserContextOptions = {}): Promise<Tab> {
   const page = await browser.newPage({ ...SCREENS.desktop, locale: 'en-GB', timezoneId: 'UTC', ...options })
   page.setDefaultTimeout(PAGE_PATIENCE_MS)
@@ -61,7 +64,7 @@ export async function openTab(browser: Browser, options: BrowserContextOptions =
     if (/Content Security Policy|Trusted(?:HTML|Script)/.test(message.text())) faults.push(message.text())
   })
   page.on('request', (request) => {
-    // The browser draws some of its own controls from such addresses.
+    // The browser loads some of its built-in controls from `data:` URLs.
     if (!request.url().startsWith('data:')) origins.add(new URL(request.url()).origin)
   })
   return { page, faults, origins }

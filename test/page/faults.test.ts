@@ -9,7 +9,7 @@ import { act, button, card, confirm, dialog, headline, link, row, shows, textOf,
 const MARKUP = `<img src=x onerror="alert(1)"></p><script>alert(2)</script>&amp;`
 const DAY_MS = 86_400_000
 
-// In real time: the page compares the watchdog's clock with its own.
+// The site runs in real time, because the page compares the watchdog's clock with its own.
 const { site, visit } = useSite({
   pace: 1,
   spec: homeLab(),
@@ -21,7 +21,7 @@ const { site, visit } = useSite({
   },
 })
 
-/** Something new happens at the watchdog, and the page shows it as current. */
+/** Triggers a new event at the watchdog, and asserts that the page shows it without being stale. */
 async function staysCurrent(page: Page, title: string): Promise<void> {
   await site().fire({ title, severity: 'critical' })
   await shows(headline(page), new RegExp(`^${title}`))
@@ -68,7 +68,7 @@ test('changes reach a page by server-sent events', async () => {
   await expect.poll(() => staysCurrent(page, 'Streamed').then(() => streamed)).toContain('Streamed')
 })
 
-test('a restart of the watchdog is shown, and the page mends itself with the login kept', async () => {
+test('a restart of the watchdog is shown, and the page reconnects without losing the login', async () => {
   const page = await visit('', { as: 'admin' })
   await card(page, 'Hosts').waitFor()
   await site().stop()
@@ -116,7 +116,7 @@ test.each([-3, 3])('a phone whose clock is off by %i days shows ages by the cloc
   await site().fire({ title, status: 'resolved' })
 })
 
-test('an order whose answer comes after a reload of the page is carried out once, and shown', async () => {
+test('an order whose response arrives after a page reload is carried out once, and shown', async () => {
   const page = await visit('#/hosts/pve1', { as: 'admin' })
   let orders = 0
   await page.route('**/api/v1/orders', async (route) => {
@@ -133,7 +133,7 @@ test('an order whose answer comes after a reload of the page is carried out once
   expect([orders, await textOf(dialog(page))]).toEqual([1, ''])
 })
 
-test('an order whose answer is lost is not called a failure', async () => {
+test('an order whose response is lost is not reported as a failure', async () => {
   const page = await visit('#/hosts/pve2', { as: 'admin' })
   await page.route('**/api/v1/orders', async (route) => {
     await route.fetch()

@@ -26,19 +26,19 @@ type Section = Record<string, unknown>
 export type Configuration = Section & { http: Section; recovery: Section; hosts: Section[]; powerDevices: Section[] }
 
 export type SiteOptions = {
-  /** Lab seconds in a real one, on a machine that keeps up. */
+  /** The number of lab seconds per real second, if the machine is fast enough. */
   readonly pace?: number
   readonly spec?: WorldSpec
   readonly configure?: (configuration: Configuration, site: PageSite) => void | Promise<void>
 }
 
-/** The lab of `npm start` on a network of its own, with the whole watchdog on it and its page at `url`. */
+/** Runs the lab of `npm start` and a complete watchdog on a separate network, with the page at `url`. */
 export class PageSite {
   readonly lab: Lab
   readonly channel: LabChannel
   readonly url: string
   readonly events: Event[] = []
-  /** Takes effect at the next start or reload. */
+  /** Changes to the configuration take effect at the next start or reload. */
   readonly configuration: Configuration
   readonly #clock: PacedClock
   readonly #paths: LabPaths
@@ -62,7 +62,7 @@ export class PageSite {
     }
   }
 
-  /** Resolves when every host is up. */
+  /** Starts the site, and resolves when every host is up. */
   static async open({ pace = 15, spec = homeLabWithUps(), configure }: SiteOptions = {}): Promise<PageSite> {
     const network = await claimNetwork()
     const clock = new PacedClock(Math.ceil(await paceFor(pace)))
@@ -99,20 +99,20 @@ export class PageSite {
     this.#started = undefined
   }
 
-  /** As a configuration names it. */
+  /** Writes a secret to a file, and returns the reference to use in the configuration. */
   secret(name: string, value: string): { file: string } {
     const file = join(this.#paths.directory, name)
     writeFileSync(file, value, { mode: 0o600 })
     return { file }
   }
 
-  /** With `PASSWORD`. */
+  /** Adds a user whose password is `PASSWORD`. */
   async addUser(name: string, role: 'operator' | 'viewer' = 'operator'): Promise<void> {
     const added = await addUser(this.#paths.state, { name, role, password: PASSWORD })
     if (!added.ok) throw new Error(added.sentence)
   }
 
-  /** Hands in an alert as another program would. */
+  /** Posts an alert to the generic hook, as another program would. */
   async fire(alert: Section & { readonly title: string }): Promise<void> {
     const answer = await fetch(`${this.url}hooks/generic`, {
       method: 'POST',

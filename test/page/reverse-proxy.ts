@@ -6,9 +6,12 @@ import { buffer } from 'node:stream/consumers'
 
 const SUB_PATH = '/watchdog/'
 
-/** What people put before the watchdog: it serves the page under a sub-path, and says for whom it forwards. */
+/** A typical reverse proxy, which serves the page under a sub-path and adds X-Forwarded headers. */
 export class ReverseProxy implements AsyncDisposable {
-  /** `buffering`: an answer is passed on only when it has ended. `dead`: connections stay open and carry nothing. */
+  /**
+   * In `buffering` mode, a response is forwarded only after it has ended. In `dead` mode, connections stay open but
+   * carry no data.
+   */
   mode: 'passing' | 'buffering' | 'dead' = 'passing'
   readonly #target: string
   readonly #server = createServer((incoming, outgoing) => this.#forward(incoming, outgoing))

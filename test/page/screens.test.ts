@@ -14,7 +14,7 @@ const { site, visit } = useSite({
 
 const main = (page: Page) => page.getByRole('main')
 
-test('every screen says what it is for, fits 320 px and passes axe-core in both themes', async () => {
+test('every screen has a heading, fits 320 px and passes axe-core in both themes', async () => {
   await site().fire({ title: 'Pool tank is degraded', severity: 'critical' })
   const page = await visit('', { ...SCREENS.narrow, as: 'admin' })
   const check = async (says: RegExp) => {
@@ -45,7 +45,7 @@ test('every screen says what it is for, fits 320 px and passes axe-core in both 
   await check(/Password/)
 })
 
-test('the mode stays in sight at the end of a long page', async () => {
+test('the mode stays visible at the end of a long page', async () => {
   const page = await visit('', SCREENS.narrow)
   await page.getByRole('contentinfo').scrollIntoViewIfNeeded()
   expect(await page.evaluate(() => scrollY)).toBeGreaterThan(SCREENS.narrow.viewport.height)
@@ -72,7 +72,7 @@ test('the event log is filtered by host and by words', async () => {
   await shows(main(page), 'No events.')
 })
 
-test('a wall display is larger, and has nothing that acts even for an operator', async () => {
+test('a wall display is larger, and offers no actions even to an operator', async () => {
   const page = await visit('', { ...SCREENS.wall, as: 'admin' })
   const fontPx = () =>
     link(card(page, 'Hosts'), 'pve1').evaluate((name) => Number.parseFloat(getComputedStyle(name).fontSize))
@@ -104,7 +104,7 @@ test('Chromium would install the page as an app', async () => {
   const devtools = await page.context().newCDPSession(page)
   expect((await devtools.send('Page.getAppManifest')).errors).toEqual([])
   const { installabilityErrors } = await devtools.send('Page.getInstallabilityErrors')
-  // Every tab of a test is a private one.
+  // Every tab in these tests is an incognito tab.
   expect(installabilityErrors.map(({ errorId }) => errorId)).toEqual(['in-incognito'])
 })
 
@@ -113,7 +113,7 @@ test.each([
   ['#/hosts/%E0%A4%A', 'No host called'],
   ['#/alerts/99999', /no alert/i],
   ['#/nowhere', 'no such page'],
-])('an old or broken link such as %s says so', async (where, says) => {
+])('an old or broken link such as %s shows an explanation', async (where, says) => {
   const page = await visit(where)
   await shows(main(page), says)
 })

@@ -7,15 +7,15 @@ import { PASSWORD, PageSite, type SiteOptions } from './page-site.ts'
 export const HEALTHY = 'All 5 hosts are up.'
 
 type Visit = BrowserContextOptions & {
-  /** Logged in as this user already. */
+  /** The user to log in as before opening the page. */
   readonly as?: string
-  /** An origin that the test sends the browser to. */
+  /** Another origin that the test is allowed to send the browser to. */
   readonly leavesFor?: string
 }
 
 /**
- * One site and one browser for the tests of a file, which are skipped where there is no browser. A test fails, too, if
- * one of its pages threw, broke the content security policy, or asked anybody but the server that it came from.
+ * Sets up one site and one browser for a test file, and skips the tests if there is no browser. A test also fails if
+ * one of its pages threw, violated the content security policy, or contacted another origin.
  */
 export function useSite(options?: SiteOptions) {
   const missing = missingPeers('chromium')
@@ -66,14 +66,14 @@ export const button = (part: Part, name: string | RegExp) => part.getByRole('but
 export const link = (part: Part, name: string | RegExp) => part.getByRole('link', { name, exact: true })
 export const row = (part: Part, hasText: string | RegExp) => part.getByRole('listitem').filter({ hasText })
 
-/** What a person can read there, on one line; empty where there is no such part. */
+/** Returns the visible text of an element on one line, or an empty string if the element does not exist. */
 export async function textOf(part: Locator): Promise<string> {
   return (await part.allInnerTexts()).join(' ').replace(/\s+/g, ' ')
 }
 
 export const shows = (part: Locator, text: string | RegExp) => expect.poll(() => textOf(part), LOOKS).toMatch(text)
 
-/** Each look costs the browser a layout, and the lab shares the machine with it. */
+/** The interval is long because each poll forces a layout, and the browser shares the machine with the lab. */
 const LOOKS = { interval: 150, timeout: PAGE_PATIENCE_MS }
 
 export async function logIn(part: Part, name: string, password = PASSWORD): Promise<void> {
@@ -82,7 +82,7 @@ export async function logIn(part: Part, name: string, password = PASSWORD): Prom
   await button(part, 'Log in').click()
 }
 
-/** Agrees to the open dialog, once more where it asks again because a guard has changed. Answers what came of it. */
+/** Confirms the open dialog, repeating that if a guard has changed in the meantime. Returns the text of the outcome. */
 export async function confirm(page: Page, verb: string, typed?: string): Promise<string> {
   const [agree, close] = [button(dialog(page), verb), button(dialog(page), 'Close')]
   const askedAgain = dialog(page).locator('[aria-busy=false]').getByText('Something changed')
@@ -96,7 +96,7 @@ export async function confirm(page: Page, verb: string, typed?: string): Promise
   return outcome
 }
 
-/** The whole way of an action: its button, the preview, the agreement. */
+/** Performs an action from start to finish: it clicks the button, waits for the preview and confirms. */
 export async function act(part: Locator, verb: string, typed?: string): Promise<string> {
   await button(part, verb).click()
   await shows(dialog(part.page()), /What it will do \S/i)

@@ -1,4 +1,4 @@
-// One night in the lab, in order: the power failure comes last, since it takes the nodes down.
+// These tests share one lab and run in order. The power failure comes last, because it shuts the nodes down.
 import { expect, test } from 'vitest'
 import { barriersOn } from './accessibility.ts'
 import { SCREENS } from './browser.ts'
@@ -66,7 +66,7 @@ test('a host that hangs again with no cycle left is shown as locked out, until a
   await shows(pve3, /^(?!.*locked out).*0\/1 cycles/)
 })
 
-test('a guest that should run and does not is named on the overview', async () => {
+test('a stopped guest that should be running is named on the overview', async () => {
   const page = await visit()
   await site().lab.act({ kind: 'guest-stop', guest: 'app3' })
   await shows(card(page, 'Guests that should be running'), /app3.*on pve2/)
@@ -74,7 +74,7 @@ test('a guest that should run and does not is named on the overview', async () =
   await card(page, 'Guests that should be running').waitFor({ state: 'detached' })
 })
 
-test('a power failure counts down to each stage, and notifications that do not get through stand above it', async () => {
+test('a power failure counts down to each stage, and notification failures are shown above it', async () => {
   const page = await visit('', SCREENS.narrow)
   const [banner, undelivered] = [card(page, 'Power failure'), card(page, 'Notification trouble')]
   const secondsLeft = async () => {

@@ -3,12 +3,12 @@ import type { Host } from '../status.ts'
 import { span } from './format.ts'
 import { outletName, watts } from './power.ts'
 
-/** What a person is shown before agreeing to an action. */
+/** The change of power that a user is asked to confirm. */
 
 type Wanted = 'on' | 'off' | 'cycle' | 'verify'
 type Times = { readonly untilMs?: number | 'release'; readonly holdMs?: number }
 
-/** The outlets that are switched, and what they feed. */
+/** Describes the outlets that will be switched and the host that they power. */
 export function switchedLines(all: readonly Outlet[], host: Host | undefined, wanted: Wanted): string[] {
   const outlets = all.filter(({ level }) => (level ?? 0) === 0 || all.length === 1)
   const lines = outlets.map(
@@ -20,7 +20,7 @@ export function switchedLines(all: readonly Outlet[], host: Host | undefined, wa
   return [...lines, ...fedLines(host, wanted)]
 }
 
-/** One of the hosts on the outlets that are switched. */
+/** Describes one host that is powered by the outlets that will be switched. */
 export function fedLines({ name, address, verdict }: Host, wanted: Wanted): string[] {
   const feeds = `It feeds ${name} (${address}), which is ${verdict}.`
   if (wanted === 'on' || verdict !== 'up') return [feeds]
@@ -32,7 +32,9 @@ function nameOf({ label, alias }: Outlet): string {
   return name === undefined ? '' : ` (${name})`
 }
 
-/** `release`: how a person ends an OFF that has no end. */
+/**
+ * Describes what will happen to the outlet. `release` explains how the user ends a power-off that has no time limit.
+ */
 export function switchSentence(wanted: Wanted, { untilMs, holdMs }: Times, release: string): string {
   switch (wanted) {
     case 'on':

@@ -1,7 +1,7 @@
 import type { Alert, AlertReport, Delivery } from '../alerts.ts'
 import { count, localTime, span, until } from './format.ts'
 
-/** Why nobody is notified of it (any more). */
+/** Explains why an alert causes no further notifications: it is muted, acknowledged or resolved. */
 export function alertRemarks({ status, muted, acknowledged, started, ended }: Alert): string {
   const parts = [
     muted === undefined ? '' : muted.by === 'silence' ? `silenced by ${muted.id}` : `inhibited by ${muted.id}`,
@@ -11,13 +11,15 @@ export function alertRemarks({ status, muted, acknowledged, started, ended }: Al
   return parts.filter((part) => part !== '').join('; ')
 }
 
-/** One line of at most so many characters; control characters are left to whoever prints it. */
+/**
+ * Shortens text to one line of at most `max` characters. The caller must escape control characters before printing it.
+ */
 export function brief(text: string, max: number): string {
   const characters = [...text.replaceAll(/\s+/g, ' ').trim()]
   return characters.length <= max ? characters.join('') : `${characters.slice(0, max - 1).join('')}…`
 }
 
-/** `critical, firing for 5m0s since 2025-03-01 11:55:00, next reminder in 4h0m` */
+/** Describes the state of an alert: its severity, duration, source and next reminder. */
 export function stateSentence(alert: Alert): string {
   const { severity, status, source, started, ended } = alert
   const begun = localTime(started.at)
@@ -31,7 +33,7 @@ export function stateSentence(alert: Alert): string {
   return [severity, state, `by ${by}`, ...notificationOf(alert)].join(', ')
 }
 
-/** What is muted or taken care of says so in a sentence of its own. */
+/** Describes the pending notification. A muted or acknowledged alert has none, and a separate sentence explains why. */
 function notificationOf({ notified, reminder, muted, acknowledged }: Alert): string[] {
   if (muted !== undefined || acknowledged !== undefined) return []
   if (!notified) return ['nobody notified yet']
@@ -65,14 +67,14 @@ export function reasonOf({ lastError }: Delivery): string {
   return lastError === undefined ? '' : `${lastError.code}: ${brief(lastError.sentence, MAX_REASON)}`
 }
 
-/** Annotations that have a place of their own. */
+/** The annotations that are displayed separately from the others. */
 const SHOWN = new Set(['summary', 'description'])
 
 export function otherAnnotations({ annotations }: Alert): [string, string][] {
   return Object.entries(annotations).filter(([name]) => !SHOWN.has(name))
 }
 
-/** Its description, why it is muted, who takes care of it, and what it inhibits. */
+/** Returns the description of an alert, why it is muted, who acknowledged it, and how many alerts it inhibits. */
 export function alertSentences({ alert: { annotations, muted, acknowledged }, inhibits }: AlertReport): string[] {
   return [
     annotations.description ?? '',

@@ -10,7 +10,10 @@ export function findingCounts(findings: readonly AuditFinding[]): string {
 
 const RANK: Readonly<Record<AuditFinding['severity'], number>> = { critical: 0, warning: 1, info: 2 }
 
-/** The worst first. What is the same on several nodes is one group, to be explained once. */
+/**
+ * Groups findings that are the same on several nodes, so that each is explained once. The most severe group comes
+ * first.
+ */
 export function findingGroups(findings: readonly AuditFinding[]): AuditFinding[][] {
   const ordered = findings.toSorted((a, b) => RANK[a.severity] - RANK[b.severity])
   return [...Map.groupBy(ordered, ({ severity, code, why }) => [severity, code, why].join('\n')).values()]

@@ -2,10 +2,13 @@ import { tame } from '../../core/visible.ts'
 import type { Cluster, GuestsBrief, Ha, Quorum } from '../cluster.ts'
 import { count } from './format.ts'
 
-/** Marks what is good or bad within a sentence: a terminal colours it, the page takes its tone from it. */
+/**
+ * Highlights good or bad news within a sentence. A terminal colours the text, and the page derives its tone from the
+ * colour.
+ */
 export type Paint = (colour: 'green' | 'yellow' | 'red', text: string) => string
 
-/** `has quorum: 3 of 3 votes, 2 needed; survives 1 more failure`. */
+/** Describes the state of a cluster, such as `has quorum: 3 of 3 votes, 2 needed; survives 1 more failure`. */
 export function standingWords({ trusted, viewsAgree, nodes, quorum }: Cluster, paint: Paint): string {
   const lost = nodes.some(({ standing }) => standing === 'no-quorum') ? 'has NO QUORUM' : 'is NOT RESPONDING'
   const standing = trusted ? paint('green', 'has quorum') : paint('red', lost)
@@ -14,7 +17,7 @@ export function standingWords({ trusted, viewsAgree, nodes, quorum }: Cluster, p
   return `${standing}${alone}${votes}`
 }
 
-/** `3 of 3 votes, 2 needed; survives 1 more failure`. */
+/** Describes the votes and the margin, such as `3 of 3 votes, 2 needed; survives 1 more failure`. */
 export function quorumWords(quorum: Quorum, paint: Paint): string {
   const { votesPresent, votesExpected, votesNeeded, survivesFailures, qdevice, qdeviceVotes } = quorum
   const ofQdevice = qdevice === 'connected' ? ` (${qdeviceVotes} from the QDevice)` : ''
@@ -35,7 +38,10 @@ export function isUnused({ armed, services }: Ha): boolean {
   return services.length === 0 && (armed === 'standby' || armed === 'unknown')
 }
 
-/** Failed services are among the troubles on top, unless an older watchdog lists none. */
+/**
+ * Describes HA. Failed services are omitted if the list of problems already has them, which an older watchdog does not
+ * provide.
+ */
 export function haWords({ armed, master, services }: Ha, troublesListed: boolean, paint: Paint): string {
   const isOnTop = (state: string) => troublesListed && (state === 'error' || state === 'fence')
   const odd = services.filter(({ state, requested }) => state !== (requested ?? 'started') && !isOnTop(state))
@@ -56,7 +62,10 @@ export function cephWords({ health }: NonNullable<Cluster['ceph']>, paint: Paint
   return paint(health === 'HEALTH_OK' ? 'green' : health === 'HEALTH_WARN' ? 'yellow' : 'red', tame(health))
 }
 
-/** `4 running, 1 stopped, 1 template; 1 in no enabled backup job`. Those that are down stand among the troubles. */
+/**
+ * Summarizes the guests, such as `4 running, 1 stopped, 1 template`. Guests that are down are reported in the list of
+ * problems.
+ */
 export function guestsLine(guests: GuestsBrief, paint: Paint): string {
   const { running, stopped, unknown, templates, locked, notBackedUp } = guests
   const numbers = [

@@ -4,7 +4,7 @@ import { outletName, outletRemarks, watts } from './power.ts'
 
 export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
 
-/** Guards that hold for every host that answers: they say of a healthy one that it is healthy. */
+/** The guards that hold for every responding host. For a healthy host they only restate that it is healthy. */
 const OF_A_HEALTHY_HOST = new Set(['host-alive', 'peers-see-it', 'evidence-missing'])
 
 export function failedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
@@ -14,7 +14,7 @@ export function failedRounds({ failures, failureThreshold, lastLife }: HostRepor
   return [`${life}; no reply for ${count(failures, 'round')} (down after ${failureThreshold})`]
 }
 
-/** Its outlets, cycles and lockout. `between` separates the facts about one outlet. */
+/** Describes the outlets, power cycles and lockout of a host. `between` separates the facts about one outlet. */
 export function powerSentences({ host }: HostReport, between = '  '): string[] {
   if (host.watchedOnly) return ['No power device: it is only watched.']
   const lines = host.outlets.map((outlet) => {
@@ -47,7 +47,7 @@ export function isHealthy({ verdict, failures }: HostReport['host']): boolean {
   return verdict === 'up' && failures === 0
 }
 
-/** The guards that hold and are worth a word, or `all` that hold. */
+/** Returns the guards that hold. Unless `all` is set, it omits those that hold for every healthy host. */
 export function holdingGuards({ host, guards }: HostReport, all = false): HostReport['guards'] {
   return guards.filter(({ code, holds }) => holds && (all || !isHealthy(host) || !OF_A_HEALTHY_HOST.has(code)))
 }

@@ -7,7 +7,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const
 
-/** The two largest units of a span of time: `2d4h`, `7m0s`, `12s`. */
+/** Formats a duration with its two largest units. */
 export function span(ms: number): string {
   const rounded = Math.max(0, Math.round(ms / 1000) * 1000)
   const first = UNITS.findIndex(([, size]) => rounded >= size)
@@ -18,26 +18,26 @@ export function span(ms: number): string {
   return next === undefined ? amount : `${amount}${Math.floor((rounded % size) / next[1])}${next[0]}`
 }
 
-/** `in 7m0s`, or `overdue by 12s`. */
+/** Formats the time until a deadline, or the time by which it is overdue. */
 export function until(inMs: number): string {
   return inMs < -1000 ? `overdue by ${span(-inMs)}` : `in ${span(inMs)}`
 }
 
-/** A sentence with its time: `It is turned on, in 7m0s.` */
+/** Appends the remaining time to a sentence, if there is a deadline. */
 export function withDue(sentence: string, due: { readonly inMs: number } | undefined): string {
   return due === undefined ? sentence : `${sentence.replace(/\.$/, '')}, ${until(due.inMs)}.`
 }
 
 const two = (value: number) => String(value).padStart(2, '0')
 
-/** `2025-03-01 12:00:00`, in the time zone of whoever reads it. */
+/** Formats a time as `2025-03-01 12:00:00` in the local time zone. */
 export function localTime(iso: string): string {
   const date = new Date(iso)
   const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`
   return `${day} ${clockTime(iso)}`
 }
 
-/** `12:00:00`, in the time zone of whoever reads it. */
+/** Formats a time as `12:00:00` in the local time zone. */
 export function clockTime(iso: string): string {
   const date = new Date(iso)
   return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`
@@ -45,7 +45,7 @@ export function clockTime(iso: string): string {
 
 const BYTES = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
 
-/** `3.4 GiB`, `512 MiB`, `0 B`. */
+/** Formats a size, such as `3.4 GiB`, `512 MiB` or `0 B`. */
 export function bytes(amount: number): string {
   let index = 0
   let value = Math.max(0, amount)
@@ -56,13 +56,13 @@ export function bytes(amount: number): string {
   return `${value < 9.95 && index > 0 ? value.toFixed(1) : Math.round(value)} ${BYTES[index]}`
 }
 
-/** `12 %`, `0.4 %`. */
+/** Formats a ratio as a percentage, such as `12 %` or `0.4 %`. */
 export function percent(ratio: number): string {
   const value = ratio * 100
   return `${value !== 0 && Math.abs(value) < 9.95 ? value.toFixed(1) : Math.round(value)} %`
 }
 
-/** `2.1 of 7.5 GiB`, in the unit of the whole. */
+/** Formats a part of a size in the unit of the total, such as `2.1 of 7.5 GiB`. */
 export function share(part: number, whole: number): string {
   const shown = bytes(whole)
   const unit = shown.split(' ')[1] ?? 'B'

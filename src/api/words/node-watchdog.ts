@@ -1,7 +1,10 @@
 import type { NodeWatchdogStatusAnswer } from '../audit.ts'
 import { until } from './format.ts'
 
-/** The watchdog of one node, fact by fact: who holds it, who feeds it, and what is wanted of it. */
+/**
+ * Lists the facts about a node's watchdog: which process holds it, which clients feed it, and what was requested for
+ * it.
+ */
 export function nodeWatchdogFacts(status: NodeWatchdogStatusAnswer): [name: string, words: string][] {
   const { inside, request, trouble } = status
   const facts: [string, string][] = [

@@ -2,7 +2,7 @@ import { list } from '../../core/phrase.ts'
 import type { Pair } from '../pair.ts'
 import { count, span } from './format.ts'
 
-/** A line for each instance, the leader first. */
+/** Returns one line for each instance, starting with the leader. */
 export function instanceLines({ name, leader, instances }: Pair): { isHealthy: boolean; sentence: string }[] {
   const { version } = instances.find((each) => each.name === name) ?? {}
   const leads = leader?.since === undefined ? 'leader' : `leader for ${span(leader.since.agoMs)}`

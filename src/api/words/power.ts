@@ -10,7 +10,7 @@ export function watts(value: number | undefined): string {
   return value === undefined ? '' : `${value.toFixed(1)} W`
 }
 
-/** What of an outlet is worth a word beside its state. */
+/** Returns the notes to display next to the state of an outlet. */
 export function outletRemarks(outlet: Outlet): string {
   const remarks = [
     outlet.protected ? 'protected' : '',
@@ -40,7 +40,7 @@ export function operationTitle(operation: Operation): string {
   return `${NOUN[operation.kind]} ${operation.target.replace(/^outlet:/, '')} by ${operation.purpose} (${operation.id}): ${operation.reason}`
 }
 
-/** What is being waited for, in a few words, for a line that is drawn again and again. */
+/** Describes the current step of a power operation in a few words, for a progress line that is redrawn often. */
 export function operationBrief(operation: Operation): string {
   if (operation.barrier === 'checking') return 'checking once more before anything is switched'
   if (operation.barrier === 'all-off') return 'turning off'
@@ -50,7 +50,7 @@ export function operationBrief(operation: Operation): string {
   return 'turning on'
 }
 
-/** What is asked for, other than by recovery itself: one line for all hosts of which the same is asked. */
+/** Describes the power requests, except those of automatic recovery. Hosts with the same request share one line. */
 export function requestLines(requests: readonly PowerRequest[]): string[] {
   const asked = requests.filter(({ purpose }) => purpose !== 'recovery')
   return [...Map.groupBy(asked, requestWords)].map(([words, those]) => {
@@ -61,7 +61,7 @@ export function requestLines(requests: readonly PowerRequest[]): string[] {
 
 function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string {
   const because = reason === '' ? '' : `: ${reason}`
-  // Renewed all the while: its end says nothing.
+  // The end time is omitted, because the power failure plan keeps renewing its requests.
   if (purpose === 'ups') return `${goal === 'hands-off' ? '' : `${goal} `}by the plan for power failures${because}`
   const what = goal === 'hands-off' ? (purpose === 'operator' ? 'paused' : purpose) : goal
   return `${what} by ${by} ${ends === undefined ? 'until further notice' : `for another ${span(ends.inMs)}`}${because}`

@@ -24,7 +24,7 @@ export function isolation({ selfIsolated }: Status): string[] {
       ]
 }
 
-/** What keeps the watchdog from judging hosts one by one. */
+/** Lists the conditions that prevent the watchdog from assessing hosts individually. */
 export function watchTroubles(status: Status): string[] {
   return [
     ...status.storms.map(
@@ -35,7 +35,7 @@ export function watchTroubles(status: Status): string[] {
   ]
 }
 
-/** What is worth attention about a host, but for what happens next. */
+/** Lists the warnings about a host. The next step is not included. */
 export function hostRemarks(host: Host): string[] {
   const healthy = host.verdict === 'up'
   const doubts = host.mapping.doubts ?? []
@@ -61,7 +61,7 @@ export function hostRemarks(host: Host): string[] {
 
 const ORDER = { down: 0, wedged: 1, unknown: 2, up: 4 } as const
 
-/** What needs a look stands on top. */
+/** Returns the sort rank of a host. Hosts that need attention come first. */
 export function rankOf(host: Host, remarks: readonly string[] = []): number {
   const isOdd = host.failures > 0 || remarks.length > 0
   return host.verdict === 'up' && isOdd ? 3 : ORDER[host.verdict]

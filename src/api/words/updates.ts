@@ -22,7 +22,7 @@ export function scheduleSentence({ automatic, windows, opens }: NonNullable<Upda
   return `${how}, and run ${list(windows)}. ${when}`
 }
 
-/** Without seconds, which an estimate does not have. */
+/** Formats an estimated duration, rounded to whole minutes. */
 function roughly(ms: number): string {
   return span(Math.max(1, Math.round(ms / 60_000)) * 60_000).replace(/(?<=[dhm])0[hms]$/, '')
 }
@@ -31,7 +31,7 @@ export function isDone({ step, result }: Pick<HostUpdateAnswer, 'step' | 'result
   return step === 'finished' && (result === 'updated' || result === 'up-to-date')
 }
 
-/** `1 of 3 hosts done, about 20m left` */
+/** Describes the progress of a run: how many hosts are done, and the estimated time left. */
 export function progressOf({ hosts, leftMs }: UpdateRunAnswer): string {
   const left = leftMs === undefined ? '' : `, about ${roughly(leftMs)} left`
   return `${hosts.filter(isDone).length} of ${count(hosts.length, 'host')} done${left}`
@@ -41,7 +41,7 @@ export function isAtWork({ step }: HostUpdateAnswer, { ended }: UpdateRunAnswer)
   return ended === undefined && step !== 'pending' && step !== 'finished'
 }
 
-/** Its step while the run is at it, and afterwards its result. */
+/** Returns the current step of a host during the run, and its result afterwards. */
 export function hostState(
   host: HostUpdateAnswer,
   run: UpdateRunAnswer,
@@ -102,7 +102,7 @@ export function planVerdict(plan: UpdatePlan): Remark {
 
 type PlannedHost = UpdatePlan['hosts'][number]
 
-/** `pve1 (canary): 12 packages, reboot (kernel 6.14), about 9m` */
+/** Summarizes the plan for one host: its packages, the reasons for a reboot, and the estimated time. */
 export function plannedTitle({ host, canary, runsWatchdog, packages, rebootReasons, takesMs }: PlannedHost): string {
   const name = `${host}${runsWatchdog ? ' (runs the watchdog)' : canary ? ' (canary)' : ''}`
   if (packages === undefined) return `${name}: could not be checked`
@@ -111,7 +111,7 @@ export function plannedTitle({ host, canary, runsWatchdog, packages, rebootReaso
   return `${name}: ${work.join(', ')}${rebootReasons.length === 0 ? ', no reboot' : ''}${takesMs > 0 ? `, about ${roughly(takesMs)}` : ''}`
 }
 
-/** What happens to its guests, but for those that an objection already speaks of. */
+/** Describes what happens to the guests of a host, except for those that an objection already mentions. */
 export function plannedGuests({ guests, objections }: PlannedHost): string[] {
   return guests
     .map(({ sentence }) => sentence)

@@ -11,7 +11,7 @@ export function planTitle(forecast: Forecast): string {
   return `${what}${dry}`
 }
 
-/** `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
+/** Describes a stage, such as `Stage first, after 5 min or below 50 % charge: pve2 and pve3 shut down.` */
 export function stageSentence(stage: StagePolicy): string {
   const { name, afterMs, chargeBelowPercent, runtimeBelowMs } = stage
   const when = [
@@ -37,7 +37,10 @@ const HA: Record<Exclude<ForecastCluster['ha'], 'nothing-managed'>, string> = {
   none: 'HA stays armed',
 }
 
-/** The stage that leaves running nodes without quorum, and what is done about HA. Nothing where there is neither. */
+/**
+ * Describes the stage that leaves running nodes without quorum, and how HA is handled. The result is empty if neither
+ * applies.
+ */
 export function clusterSentences({ ha, why, stages }: ForecastCluster): string[] {
   const lost = stages.find(({ leftVotes, neededVotes }) => leftVotes > 0 && leftVotes < neededVotes)
   const lines: string[] = []
@@ -49,7 +52,10 @@ export function clusterSentences({ ha, why, stages }: ForecastCluster): string[]
   return lines
 }
 
-/** The tables or a neighbouring line say as much; `--json` has them all. */
+/**
+ * The events that the forecast's timeline omits, because a table or a neighbouring line already covers them. `--json`
+ * includes them.
+ */
 export const ROUTINE: ReadonlySet<ForecastMoment['code']> = new Set([
   'power-outage-begun',
   'power-guest-stopped',
@@ -58,7 +64,7 @@ export const ROUTINE: ReadonlySet<ForecastMoment['code']> = new Set([
   'power-node-starting',
 ])
 
-/** `5:00`, `1:02:30`: since mains failed. */
+/** Formats the time since mains failed like a stopwatch, such as `5:00` or `1:02:30`. */
 export function clock(ms: number): string {
   const seconds = Math.round(ms / 1_000)
   const two = (value: number) => String(value).padStart(2, '0')

@@ -5,7 +5,7 @@ type Reading = Omit<UpsUnit, 'since'>
 
 export const NO_UPS = 'No UPS is configured. See docs/power-management-setup.md.'
 
-/** `OL` alone says no more than `mains` beside it. */
+/** Returns the NUT status flags. A lone `OL` is omitted, because the supply is already shown as `mains`. */
 export function statusOf({ heard, status }: Reading): string {
   if (!heard) return 'no data'
   const flags = status.join(' ')

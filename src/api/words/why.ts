@@ -12,12 +12,12 @@ export const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['sour
   watchdog: 'the watchdog',
 }
 
-/** Nothing can be sure or unsure of a cause that is not known. */
+/** Returns the confidence of a verdict as a suffix. An unknown cause has no confidence. */
 export function howSure({ cause, confidence }: RebootVerdictReport): string {
   return cause === 'abrupt-undetermined' || cause === 'cannot-tell' ? '' : `, ${confidence}`
 }
 
-/** How long it was down, where both ends are known. */
+/** Describes how long the node was down, if both the start and the end of the downtime are known. */
 export function downFor(verdict: RebootVerdictReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>): string {
   const { began, lastLife } = verdict
   return began === undefined || lastLife === undefined ? '' : `; down for ${span(lastLife.agoMs - began.agoMs)}`
@@ -28,7 +28,7 @@ function wouldShow(cause: RebootCause): string {
   return what === undefined ? '' : ` Would be shown by ${what}.`
 }
 
-/** Other causes that leave the same record, and what would tell them apart. */
+/** Lists other causes that leave the same evidence, and what would distinguish them. */
 export function couldBe(verdict: RebootVerdictReport): string[] {
   return verdict.couldBe.map((cause) => `${cause}: ${REBOOT_CAUSES[cause]}${wouldShow(cause)}`)
 }

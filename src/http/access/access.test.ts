@@ -52,7 +52,7 @@ async function loggedIn(role: Role = 'operator') {
 }
 
 describe('reading', () => {
-  it('by default the page is for this machine, and the read-only API for everybody', async () => {
+  it('by default only this machine may read the page, and anyone may use the read-only API', async () => {
     expect(await local().session()).toEqual({ mayRead: true, mayAct: false, logins: { password: false } })
     expect(await local().status(PAGE)).toBe(200)
     expect(await stranger().status(PAGE)).toBe(401)
@@ -69,7 +69,7 @@ describe('reading', () => {
     { host: 'rebound.example.org:8000' },
     { host: '127.0.0.1.example.org' },
     { 'sec-fetch-site': 'cross-site' },
-  ])('a request with %j is not from this machine itself', async (headers) => {
+  ])('a request with the headers %j is not treated as local', async (headers) => {
     expect(await local(headers).status(PAGE)).toBe(401)
   })
 
@@ -90,7 +90,7 @@ describe('reading', () => {
   )
 
   it.each(['http://localhost:8000', 'https://127.0.0.1/watchdog', 'http://[::1]:8000'])(
-    'with http.url %s this machine reads the page until a reload names another host',
+    'with http.url %s this machine may read the page until a reload sets another host',
     async (url) => {
       served.configure({ url })
       const stream = await fetch(`${served.url}/api/v1/page/stream`)
@@ -100,7 +100,7 @@ describe('reading', () => {
     },
   )
 
-  it('another machine is not believed about its address or its Host', () => {
+  it('a remote client cannot pose as local through its headers', () => {
     const from = (remoteAddress: string, headers = {}, httpVersion = '1.1') =>
       ({ socket: { remoteAddress }, httpVersion, headers: { host: 'localhost', ...headers } }) as IncomingMessage
     const peers = ['::1', '::ffff:127.0.0.1', '10.0.0.5', '::10']
@@ -112,7 +112,7 @@ describe('reading', () => {
     expect(sourceOf(from('::1', { 'x-forwarded-for': 'any words' }), true)).toBe('::1')
   })
 
-  it('`everybody` opens the page, but not what contacts nodes', async () => {
+  it('`read: everybody` opens the page, but not the routes that contact nodes', async () => {
     served.configure({ read: 'everybody' })
     Object.assign(served.daemon, { audit: async () => [] })
     expect(await stranger().status(PAGE)).toBe(200)
@@ -120,7 +120,7 @@ describe('reading', () => {
     expect(await Promise.all(callers.map((each) => each.status('/api/v1/audit')))).toEqual([401, 200, 200])
   })
 
-  it('`login` closes the page and the whole API, to this machine too, and a token opens them', async () => {
+  it('`read: login` closes the page and the API even to this machine, and a token opens them', async () => {
     served.configure({ read: 'login' })
     const paths = [PAGE, '/metrics', '/%6detrics', '/pve', '/api/v1/audit', ...pathsOf(({ on }) => on === 'both')]
     for (const path of paths) expect(await local().status(path), path).toBe(401)
@@ -129,7 +129,7 @@ describe('reading', () => {
     for (const path of [PAGE, ...OPEN]) expect(await viewer.status(path), path).toBe(200)
   })
 
-  it('closed health checks keep their status and give no details', async () => {
+  it('health checks without a login keep their status code but omit the details', async () => {
     served.configure({ read: 'login' })
     served.daemon.wrong = { live: true, ready: false, reasons: ['The first round is not done yet.'] }
     const text = '{"live":true,"ready":false}'
@@ -175,7 +175,7 @@ describe('acting', () => {
     expect(served.recorded).toEqual(['web:anna asked for a drill (channel phone).'])
   })
 
-  it('every change names its caller, by `by` or by an event of its own', () => {
+  it('every change records its caller, either in `by` or in a separate event', () => {
     for (const [name, { needs, asks }] of Object.entries(PORT_RULES)) {
       const { body }: Route = ROUTES[name as SocketRoute]
       const takesBy = JSON.stringify(body?.toJSONSchema({ io: 'input' }) ?? {}).includes('"by"')
@@ -183,7 +183,7 @@ describe('acting', () => {
     }
   })
 
-  it('bad bodies and the calls of the socket alone are refused to an operator', async () => {
+  it('an operator is refused for invalid bodies and for socket-only routes', async () => {
     const operator = script('operator')
     for (const body of ['{', '[]', 'null', { ...RESUME, force: true }])
       expect(await operator.status(ORDERS, body)).toBe(400)
@@ -196,7 +196,7 @@ describe('acting', () => {
   })
 
   it.each(['content-length: 50', 'transfer-encoding: chunked'])(
-    'a body that breaks off (%s) does nothing',
+    'a request whose body is cut off (%s) has no effect',
     async (length) => {
       const operator = script('operator')
       await operator.session()
@@ -213,7 +213,7 @@ describe('acting', () => {
     },
   )
 
-  it('a cookie without its own CSRF token does nothing, nor does a call from another site', async () => {
+  it('a request has no effect without the session’s CSRF token, or if it comes from another site', async () => {
     const [anna, other] = [await loggedIn(), await loggedIn()]
     for (const path of [ORDERS, '/api/v1/session/logout']) {
       expect(await anna.status(path, RESUME, { 'x-csrf-token': '' })).toBe(403)
@@ -227,7 +227,7 @@ describe('acting', () => {
 })
 
 describe('passwords', () => {
-  it('a login forgives a phone’s keyboard, sets a strict cookie, and stores no secret', async () => {
+  it('a login tolerates the changes that a phone keyboard makes, sets a strict cookie, and stores no secret', async () => {
     await addUser(served.directory, { name: 'anna', password: 'caf\u00e9 au lait', role: 'operator' })
     const anna = stranger({ origin: 'https://watchdog.example.org' })
     const { body, headers } = await anna.logIn('Anna ', 'cafe\u0301 au lait')
@@ -244,7 +244,7 @@ describe('passwords', () => {
     ['a logout', (anna) => anna.call('/api/v1/session/logout', {})],
     ['a new password', () => setPassword(served.directory, 'anna', 'another password')],
     ['a new user of the same name', () => removeAccount(served.directory, 'user', 'anna').ok && loggedIn()],
-  ])('after %s a copy of the cookie is worthless', async (_, end) => {
+  ])('after %s a copy of the session cookie no longer works', async (_, end) => {
     const anna = await loggedIn()
     const copy = stranger({ cookie: [...anna.cookies][0]!.join('=') })
     expect(await copy.status(PAGE)).toBe(200)
@@ -252,7 +252,7 @@ describe('passwords', () => {
     expect(await copy.status(PAGE)).toBe(401)
   })
 
-  it('wrong passwords and unknown users get the same answer, then have to wait, and lock nobody else out', async () => {
+  it('wrong passwords and unknown users get the same response and are rate-limited, without locking out others', async () => {
     await addUser(served.directory, { name: 'anna', password: PASSWORD, role: 'operator' })
     const guesses = Array.from({ length: FREE_FAILURES + 3 }, (_, n) =>
       stranger().logIn(n % 2 ? 'anna' : 'hunter2', ''),
@@ -266,7 +266,7 @@ describe('passwords', () => {
     expect((await local().logIn('anna')).status).toBe(200)
   })
 
-  it('damaged accounts let nobody in and are logged, and a restored file works without a restart', async () => {
+  it('a damaged account file rejects every login and is logged, and a restored file works without a restart', async () => {
     const anna = await loggedIn()
     const file = join(served.directory, 'accounts.sqlite')
     const saved = readFileSync(file)
@@ -291,7 +291,7 @@ describe('a proxy', () => {
     served.configure({ proxy: { ...headers, secret: new Secret({ file }), operators: ['admins'], viewers } })
   }
 
-  it('the proxy’s user counts only with the secret', async () => {
+  it('the user named by a proxy is accepted only with the proxy secret', async () => {
     expect((await through('anna', 'admins').session()).mayRead).toBe(false)
     configure('shared')
     expect((await through('anna', 'admins').session()).mayAct).toBe(true)
@@ -302,7 +302,7 @@ describe('a proxy', () => {
     expect(await through('anna', 'admins', '').session()).toMatchObject(refused)
   })
 
-  it('the proxy’s groups give the role', async () => {
+  it('the groups sent by a proxy determine the role of the user', async () => {
     const role = async (groups: string) => (await through('anna', groups).session()).user?.role
     configure('shared')
     expect(await Promise.all(['family, admins', 'family', 'not-admins', '*', ''].map(role))).toEqual([
@@ -316,21 +316,21 @@ describe('a proxy', () => {
     expect(await role('')).toBe('viewer')
   })
 
-  it('a user in no group reads nothing, and nor does a request that names no user', async () => {
+  it('a proxy request may not read if its user is in no group or is missing', async () => {
     configure('shared')
     expect(await through('anna', 'guests').status(PAGE)).toBe(401)
     configure('shared', ['*'])
     expect(await through('', 'admins').status(PAGE)).toBe(401)
   })
 
-  it('only a caller with the secret is taken for the proxy, whose X-Forwarded-For is believed', async () => {
+  it('X-Forwarded-For is trusted only from a caller that has the proxy secret', async () => {
     configure('shared')
     const logins = await served.access.logins()
     const shown = ['shared', 'guess', undefined].map((secret) => logins.isFromProxy({ header: () => secret }))
     expect(shown).toEqual([true, false, false])
   })
 
-  it('the proxy’s user needs a CSRF token too, and any name fits into an order', async () => {
+  it('a proxy user needs a CSRF token too, and any user name is valid in an order', async () => {
     configure('shared')
     const caller = through('Zoë <b>', 'admins')
     expect(await caller.status(ORDERS, RESUME)).toBe(403)

@@ -3,24 +3,24 @@ import type { Context } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
 import type { Access } from '../../ports/access.ts'
 
-/** `attempt` has to come along when the identity provider sends the browser back. */
+/** The `attempt` cookie is `Lax`, because the browser must send it when the identity provider redirects back. */
 const SAME_SITE = { session: 'Strict', attempt: 'Lax', problem: 'Strict' } as const
 type Purpose = keyof typeof SAME_SITE
 
 /**
- * Our cookies in one request and its answer. Those for HTTPS have names of their own: a browser would refuse to replace
- * them over plain HTTP, which is the way in when the proxy is down.
+ * Reads the watchdog's cookies from a request and sets them on its response. HTTPS cookies have separate names, because
+ * a browser would refuse to replace them over plain HTTP, which is the fallback when the proxy is down.
  */
 export class Cookies {
   readonly #context: Context
   readonly #instance: string
   readonly #isSecure: boolean
 
-  /** `pageUrl`: where the browser is, if that is known better than from the request. */
+  /** `pageUrl` is the address that the browser uses. Pass it if it is more reliable than the request's headers. */
   constructor(context: Context, access: Access, pageUrl = context.req.header('origin')) {
     const { url, port } = access.settings()
     this.#context = context
-    // Browsers share cookies between all ports of a host, where there may be a second watchdog.
+    // Browsers share cookies between all ports of a host, and a second watchdog may run on another port.
     this.#instance = hash('sha256', `${port} ${url}`).slice(0, 8)
     this.#isSecure = (pageUrl ?? context.req.header('x-forwarded-proto') ?? context.req.url).startsWith('https')
   }
@@ -34,7 +34,7 @@ export class Cookies {
     setCookie(this.#context, this.#name(purpose, secure), value, options)
   }
 
-  /** Reads it, and has the browser drop it. */
+  /** Returns the value of a cookie and tells the browser to delete it. */
   take(purpose: Purpose): string | undefined {
     for (const secure of [true, false]) if (this.#read(purpose, secure) !== undefined) this.set(purpose, '', 0, secure)
     return this.get(purpose)

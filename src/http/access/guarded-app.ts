@@ -10,14 +10,17 @@ import { identifyVisitor, isFromOtherSite, loginNeeded } from './visitor.ts'
 export type GuardedParts = {
   readonly daemon: Daemon
   readonly access: Access
-  /** The app of the Unix socket. */
+  /** The app that serves the Unix socket. */
   readonly control: Hono
   /** Aborts when the server closes. */
   readonly closing: AbortSignal
   readonly onFault?: (error: unknown) => void
 }
 
-/** All of the port that depends on who is asking. `reading`, the read-only API, is reached through here once it is closed. */
+/**
+ * Builds the part of the port that depends on the caller's identity. If reading requires a login, requests for the
+ * read-only API (`reading`) also pass through it.
+ */
 export async function guardedApp(parts: GuardedParts, reading: Hono): Promise<Hono> {
   const { daemon, access, control, onFault } = parts
   const gate = { access, logins: await access.logins() }
@@ -32,7 +35,7 @@ export async function guardedApp(parts: GuardedParts, reading: Hono): Promise<Ho
     if (visitor.mayRead) return reading.fetch(context.req.raw, context.env)
     const { path } = context.req
     if (path !== '/healthz' && path !== '/readyz') return loginNeeded(context, visitor)
-    // A kubelet or a load balancer has no login, and would take a 401 for a dead watchdog.
+    // A kubelet or a load balancer has no login, and would treat a 401 as a dead watchdog.
     const { live, ready } = daemon.health()
     return context.json({ live, ready }, live && (ready || path === '/healthz') ? 200 : 503)
   })
@@ -46,7 +49,7 @@ export async function guardedApp(parts: GuardedParts, reading: Hono): Promise<Ho
     const visitor = identifyVisitor(context, gate)
     return visitor.mayRead ? pageApi(context.req.raw, { ...context.env, visitor }) : loginNeeded(context, visitor)
   })
-  // The page's files are the same for everybody, and the login screen is among them.
+  // The page's static files need no login, because they contain no data and include the login screen.
   const assets = onDemand(async () => {
     const files = baseApp(onFault)
     const { addPageAssets } = await import('../page/assets.ts')

@@ -13,7 +13,10 @@ import { credentialsOf, type Gate, identifyVisitor, refuseForgery, sourceOf } fr
 
 type Problem = OpenIdFailure['code'] | 'expired'
 
-/** Only the code goes through the browser, so that nobody can put words of their own on the login screen. */
+/**
+ * The messages for failed logins. Only the code passes through the browser, so that an attacker cannot put text on the
+ * login screen.
+ */
 const PROBLEMS: Readonly<Record<Problem, string>> = {
   'not-configured': 'No identity provider is configured. Log in with a password.',
   unreachable: 'The identity provider is not available. Log in with a password; that works without it.',
@@ -23,7 +26,7 @@ const PROBLEMS: Readonly<Record<Problem, string>> = {
 }
 const ATTEMPT_MS = 10 * 60_000
 
-/** Logging in and out. */
+/** Adds the routes for logging in and out. */
 export function addSession(app: Hono, gate: Gate): void {
   const { access, logins } = gate
   app.get(SESSION_ROUTES.session.path, (context) => {
@@ -33,7 +36,7 @@ export function addSession(app: Hono, gate: Gate): void {
     return context.json(Object.hasOwn(PROBLEMS, code) ? { ...session, problem: PROBLEMS[code as Problem] } : session)
   })
   app.post(SESSION_ROUTES.login.path, async (context: Context) => {
-    // Another site cannot send this type, and so cannot log a browser in to an account of its choice.
+    // Another site cannot send this content type, so it cannot log a browser in to an account of its choice.
     if (!/^application\/json\s*(?:;|$)/i.test(context.req.header('content-type') ?? '')) {
       return errorAnswer(context, 'bad-request', 'Send the login with Content-Type: application/json.')
     }
@@ -69,7 +72,7 @@ function sessionOf(context: Context, gate: Gate, session: string | undefined): S
 function addOpenId(app: Hono, { access, logins }: Gate): void {
   const backToLogin = (context: Context, problem: Problem) => {
     new Cookies(context, access).set('problem', problem, ATTEMPT_MS)
-    // Relative, since http.url may be as dead as the provider.
+    // The redirect is relative, because http.url may be just as unreachable as the provider.
     return context.redirect(`${'../'.repeat(context.req.path.split('/').length - 2)}#/login`)
   }
   app.get(OPENID_START_PATH, async (context) => {
@@ -77,7 +80,8 @@ function addOpenId(app: Hono, { access, logins }: Gate): void {
     const to = placeOnPage(context.req.query('to'))
     const started = await logins.startOpenId(url + OPENID_CALLBACK_PATH)
     if (!started.ok) return backToLogin(context, started.code)
-    // The cookie must be set where the browser comes back. Only one hop: a proxy may rewrite the Host header.
+    // The cookie must be set on the host that the browser returns to. Redirect only once, because a proxy may rewrite
+    // the Host header.
     if (context.req.header('host') !== new URL(url).host && context.req.query('moved') === undefined) {
       return context.redirect(`${url}${OPENID_START_PATH}?${new URLSearchParams({ to, moved: '1' })}`)
     }
@@ -98,7 +102,7 @@ function addOpenId(app: Hono, { access, logins }: Gate): void {
   })
 }
 
-/** Only ever a fragment, so that a link to the login cannot lead elsewhere. */
+/** Returns a URL fragment and nothing else, so that a login link cannot redirect to another site. */
 function placeOnPage(to = ''): string {
   return /^#\/[!-~]{0,500}$/.test(to) ? to : '#/'
 }

@@ -6,14 +6,18 @@ import { isRecord, parseJson } from '../../core/json.ts'
 import { errorAnswer, parse } from '../answers.ts'
 import { type Gate, identifyVisitor, loginNeeded, refuseForgery } from './visitor.ts'
 
-/** The calls of the socket, for those who may. They are handed to the socket's own app, so the two cannot differ. */
+/**
+ * Exposes the socket's routes on the port to authorized callers. Requests are forwarded to the socket's own app, so the
+ * two cannot diverge.
+ */
 export function addSocketCalls(app: Hono, control: Hono, gate: Gate): void {
   const inspect = (context: Context) => {
     const visitor = identifyVisitor(context, gate)
     return visitor.mayInspect ? control.fetch(context.req.raw, context.env) : loginNeeded(context, visitor)
   }
   const act = async (context: Context, route: Route, asks: string | undefined) => {
-    // The body first: a login that ends while it trickles in must not count. One that breaks off does nothing.
+    // Read the body before checking the login, because a login that ends during a slow upload must not count. A
+    // truncated body has no effect.
     const text = await context.req.text().catch(() => undefined)
     const visitor = identifyVisitor(context, gate)
     const { identity, by } = visitor
@@ -39,7 +43,7 @@ export function addSocketCalls(app: Hono, control: Hono, gate: Gate): void {
   }
 }
 
-/** ` (ups rack, command beeper.mute)` */
+/** Formats the fields of a body for an audit event, such as ` (ups rack, command beeper.mute)`. */
 function detailsOf(body: unknown): string {
   const details = Object.entries(body ?? {}).map(([key, value]) => `${key} ${value}`)
   return details.length === 0 ? '' : ` (${details.join(', ')})`

@@ -6,21 +6,21 @@ import type { Access, Credentials, Identified, Identity, Logins } from '../../po
 import { errorAnswer } from '../answers.ts'
 import { Cookies } from './cookies.ts'
 
-/** Who is behind a request on the port, and what they may do. */
+/** The identity and permissions of the client behind a request on the port. */
 export type Visitor = Identified & {
-  /** As events name them, such as `web:anna`; missing without a login. */
+  /** The name that events use for the client, such as `web:anna`. It is missing without a login. */
   readonly by?: string
   readonly mayRead: boolean
-  /** May also read what is not for everybody, such as the audit. */
+  /** True if the client may also read restricted data, such as the audit. */
   readonly mayInspect: boolean
   readonly mayAct: boolean
-  /** For answers that go on: looks at the login and the configuration again. */
+  /** Checks the login and the configuration again. Streaming responses call this while they run. */
   mayStillRead(): boolean
 }
 
 export type Gate = { readonly access: Access; readonly logins: Logins }
 
-/** For the routes of the page, which are reached only by those who may read. */
+/** Returns the visitor in a route of the page. These routes are reached only by visitors who may read. */
 export function visitorOf(context: Context): Visitor {
   return context.env.visitor
 }
@@ -48,10 +48,13 @@ export function identifyVisitor(context: Context, gate: Gate, shown = credential
   }
 }
 
-/** The prefix keeps a name from a provider apart from a local one. The rest is made to fit the schema of `by`. */
+/**
+ * Returns the `by` name of an identity, sanitized to fit its schema. The prefix distinguishes names from a provider
+ * from local ones.
+ */
 function byOf({ name, via }: Identity): string {
   const plain = name.replace(/[^\w.@-]/gu, '_').slice(0, 48)
-  // Two people whose names are in another script must not become the same row of underscores.
+  // The hash keeps two names in a non-Latin script from becoming the same row of underscores.
   const suffix = plain === name ? '' : `-${hash('sha256', name).slice(0, 6)}`
   return `${via === 'password' ? 'web' : via}:${plain}${suffix}`
 }
@@ -61,8 +64,9 @@ const LOOPBACK_HOST = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d+)?$/i
 const PROXY_HEADER = /^(?:forwarded$|via$|x-forwarded-|x-original-|x-real-ip$|x-proxy-secret$|cf-|tailscale-)/
 
 /**
- * The Host header counts too: any site can point its own name at 127.0.0.1 (DNS rebinding). No browser speaks HTTP/1.0,
- * but a proxy that adds no header often does.
+ * Reports whether a request comes directly from this machine. The Host header is checked too, because any site can
+ * point its name at 127.0.0.1 (DNS rebinding). HTTP/1.0 counts as forwarded, because no browser uses it but proxies
+ * that add no header often do.
  */
 export function isThisMachine({ socket, headers, httpVersion }: IncomingMessage): boolean {
   const isForwarded = httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
@@ -70,19 +74,25 @@ export function isThisMachine({ socket, headers, httpVersion }: IncomingMessage)
 }
 
 /**
- * Whether `http.url` suggests a proxy in front of the port. A proxy on this machine may leave no trace in a request:
- * nginx 1.29.7 and later with a bare `proxy_pass` speaks HTTP/1.1, rewrites Host and adds no header.
+ * Reports whether `http.url` suggests a proxy in front of the port. A proxy on this machine may leave no trace in a
+ * request: with a bare `proxy_pass`, nginx 1.29.7 and later uses HTTP/1.1, rewrites Host and adds no header.
  */
 function namesOtherHost(url: string | undefined): boolean {
   return url !== undefined && !LOOPBACK_HOST.test(new URL(url).host)
 }
 
-/** `same-site` is another port or subdomain, to which browsers do send our cookies. */
+/**
+ * Reports whether another site triggered the request. `same-site` counts too, because browsers send our cookies with
+ * requests from another port or subdomain.
+ */
 export function isFromOtherSite(context: Context): boolean {
   return ['cross-site', 'same-site'].includes(context.req.header('sec-fetch-site') ?? '')
 }
 
-/** The caller's address. Only a proxy on this machine, or with the secret, is believed, and only about its own peer. */
+/**
+ * Returns the client's address. X-Forwarded-For is trusted only from a proxy that is local or has the secret, and only
+ * its last entry is used.
+ */
 export function sourceOf({ socket, headers }: IncomingMessage, isOurProxy: boolean): string {
   const peer = socket.remoteAddress ?? 'an unknown address'
   const last = String(headers['x-forwarded-for']).split(',').at(-1)?.trim() ?? ''
@@ -97,10 +107,10 @@ export function loginNeeded(context: Context, { problem }: Visitor): Response {
   return errorAnswer(context, 'unauthorized', problem ?? LOGIN_NEEDED)
 }
 
-/** The refusal of a call that a browser may have been tricked into; undefined where it is the visitor's own. */
+/** Checks the CSRF token. Returns an error response if the request may be forged, and undefined otherwise. */
 export function refuseForgery(context: Context, { csrf }: Visitor): Response | undefined {
   const shown = context.req.header('x-csrf-token') ?? ''
-  // The time that a comparison of digests takes says nothing about the token.
+  // Comparing digests keeps the timing from revealing anything about the token.
   if (csrf === undefined || hash('sha256', shown) === hash('sha256', csrf)) return undefined
   return errorAnswer(context, 'forbidden', 'The X-CSRF-Token header is missing or out of date: reload the page.')
 }

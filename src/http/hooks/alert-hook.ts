@@ -9,12 +9,12 @@ import { excessAlert, excessSentence, isLossy, type Unread, unreadAlert } from '
 type Source = Unread['hook']
 
 const MAX_REASONS = 6
-/** Of those that could not be read: more than is shown of them. */
+/** The maximum number of unreadable alerts kept from one payload. This is more than a notification shows. */
 const MAX_UNREAD = 100
 
 /**
- * A hook that takes alerts, in the form that `convert` understands. What it does not understand is handed on as text.
- * `comesAgain`: who calls it tries again what was refused.
+ * Returns a hook that accepts alerts in the format that `convert` parses, and forwards anything else as text.
+ * `comesAgain` is true if the sender retries rejected requests.
  */
 export function alertHook(source: Source, convert: Convert, { comesAgain }: { readonly comesAgain: boolean }): Hook {
   return {
@@ -24,20 +24,20 @@ export function alertHook(source: Source, convert: Convert, { comesAgain }: { re
     admits: (gate, { authorization, token }) => gate.check?.(authorization, token),
     take: (taking) => takeAlerts(source, convert, comesAgain, taking),
     async lost({ alerting, call, nowMs, bytes }, why, isWhole) {
-      // What broke off on its way is sent again by those who do that.
+      // A sender that retries will send a truncated request again.
       if (!isWhole && comesAgain) return
       const { text } = parseBody(bytes, call.form)
-      // A call that is refused before it is read may come as often as somebody likes.
+      // A request that is rejected before its body is read may be repeated any number of times.
       const unread = { hook: source, why, text, comesAgain: comesAgain || bytes.length === 0 }
       await alerting.accept([unreadAlert(unread, call, nowMs)])
     },
   }
 }
 
-/** What became of a body so far. */
+/** The running totals for one request body. */
 type Taken = { accepted: number; rejected: number; readonly reasons: string[]; readonly unread: unknown[] }
 
-/** Answers only once what came is on disk. */
+/** Converts and stores the alerts of a request. It responds only after they are on disk. */
 async function takeAlerts(hook: Source, convert: Convert, comesAgain: boolean, taking: HookTaking): Promise<HookReply> {
   const { alerting, nowMs, call, bytes, excess } = taking
   const parsed = parseBody(bytes, call.form)
@@ -78,12 +78,12 @@ function replyTo({ accepted: count, rejected, reasons }: Taken, excess: Excess |
   return accepted(body, ...(rejected === 0 ? [] : (['invalid'] as const)))
 }
 
-/** So many alerts are converted in one turn of the loop, which has rounds to keep on time. */
+/** The maximum number of alerts converted in one turn of the event loop, so that probe rounds stay on time. */
 const MAX_AT_ONCE = 500
 
 type Convert = (payload: unknown, nowMs: number, part?: Part) => Converted
 
-/** The alerts of a payload, converted a part at a time. */
+/** Converts the alerts of a payload in batches. */
 async function* inParts(convert: Convert, payload: unknown, nowMs: number): AsyncGenerator<Converted> {
   const around = isRecord(payload) ? payload : undefined
   const alerts = around === undefined ? payload : around.alerts
@@ -94,7 +94,7 @@ async function* inParts(convert: Convert, payload: unknown, nowMs: number): Asyn
   for (let first = 0; first < alerts.length; first += MAX_AT_ONCE) {
     const some = alerts.slice(first, first + MAX_AT_ONCE)
     const isLast = first + MAX_AT_ONCE >= alerts.length
-    // What Alertmanager left out is reported once.
+    // Only the last batch keeps `truncatedAlerts`, so that the truncation is reported once.
     const part = around === undefined ? some : { ...around, alerts: some, ...(isLast ? {} : { truncatedAlerts: 0 }) }
     yield convert(part, nowMs, { first, of: alerts.length })
     await nextTurn()

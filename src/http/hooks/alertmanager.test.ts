@@ -5,7 +5,7 @@ import { CUT_NOTE } from './converted.ts'
 
 const NOW = Date.UTC(2025, 2, 1, 12)
 
-/** As Alertmanager 0.25 posts it. */
+/** Builds a payload in the format of Alertmanager 0.25. */
 function payload(...alerts: unknown[]) {
   return {
     receiver: 'watchdog',
@@ -40,7 +40,7 @@ const one = (over: object = {}) => {
 }
 
 describe('a payload of Alertmanager', () => {
-  it('becomes an alert with its own fingerprint and times', () => {
+  it('an Alertmanager alert keeps its fingerprint and times', () => {
     expect(fromAlertmanager(payload(alert()), NOW)).toEqual({
       incoming: [
         {
@@ -60,7 +60,7 @@ describe('a payload of Alertmanager', () => {
     })
   })
 
-  it('has an end only where it is resolved', () => {
+  it('an Alertmanager alert has an end time only if it is resolved', () => {
     expect(one({ endsAt: '2025-03-01T13:00:00Z' }).endsMs).toBeUndefined()
     expect(one({ status: 'resolved', endsAt: '2025-03-01T13:00:00+01:00' }).endsMs).toBe(NOW)
     expect(one({ status: 'resolved' }).endsMs).toBe(NOW)
@@ -79,32 +79,32 @@ describe('a payload of Alertmanager', () => {
     ['purple', 'warning'],
     ['constructor', 'warning'],
     ['', 'warning'],
-  ])('of severity %s is %s', (severity, meant) => {
+  ])('the Alertmanager severity %s maps to %s', (severity, meant) => {
     expect(one({ labels: { alertname: 'X', severity } })).toMatchObject({ severity: meant, labels: { severity } })
   })
 
-  it('without a severity is a warning', () => {
+  it('an Alertmanager alert without a severity is a warning', () => {
     expect(one({ labels: { alertname: 'X' } }).severity).toBe('warning')
   })
 
-  it('gets a fingerprint where it brings none that can be used', () => {
+  it('an Alertmanager alert without a usable fingerprint gets a computed one', () => {
     const labels = { alertname: 'X', host: 'pve1' }
     for (const fingerprint of [undefined, '', 'ABCDEF0123456789', '0123', 'zzzzzzzzzzzzzzzz', 5, null]) {
       expect(one({ labels, fingerprint }).fingerprint).toBe(fingerprintOf(labels))
     }
   })
 
-  it('is a drill where it carries a drill’s number', () => {
+  it('an Alertmanager alert with a drill ID is treated as a drill', () => {
     expect(one({ labels: { alertname: 'WatchdogDrill', drill_id: '17' } }).source).toBe('drill')
   })
 
-  it('always has a name', () => {
+  it('an Alertmanager alert without a name gets a default name', () => {
     const update = one({ labels: { job: 'x' }, fingerprint: undefined })
     expect(update.labels).toEqual({ job: 'x', alertname: 'unnamed' })
     expect(update.fingerprint).toBe(fingerprintOf({ job: 'x' }))
   })
 
-  it('keeps what it does not know', () => {
+  it('unknown fields of an Alertmanager payload are kept', () => {
     const incoming = fromAlertmanager(
       { ...payload(alert({ routeLabels: { team: 'a' } })), notification_reason: 'first' },
       NOW,
@@ -120,7 +120,7 @@ describe('a payload of Alertmanager', () => {
     expect(huge.extra).toMatchObject({ [CUT_NOTE]: expect.stringMatching(/^1 fields of 100,014 .* 16,384$/) })
   })
 
-  it('lets a valid alert through beside others that are not', () => {
+  it('a valid Alertmanager alert is accepted alongside invalid ones', () => {
     const bad = [null, [], 'x', {}, alert({ labels: {} }), alert({ labels: [] }), alert({ labels: 'alertname=X' })]
     const { incoming, rejected, reasons, unread } = fromAlertmanager(payload(...bad, alert()), NOW)
     expect(incoming).toHaveLength(1)
@@ -138,7 +138,7 @@ describe('a payload of Alertmanager', () => {
     }
   })
 
-  it('is taken with what is wrong in it, and says where that is', () => {
+  it('an Alertmanager alert with invalid fields is accepted, and the fields are reported', () => {
     const reason = (over: object) => {
       const { incoming, rejected, reasons } = fromAlertmanager(payload(alert(over)), NOW)
       expect([incoming.length, rejected]).toEqual([1, 0])
@@ -162,11 +162,11 @@ describe('a payload of Alertmanager', () => {
     ['no alerts', {}, 'alerts: a list is expected'],
     ['alerts that are none', { alerts: {} }, 'alerts: a list is expected'],
     ['an empty list', { alerts: [] }, 'alerts: the list is empty'],
-  ])('is refused where it is %s', (_, value, reason) => {
+  ])('an Alertmanager payload is rejected if it is %s', (_, value, reason) => {
     expect(fromAlertmanager(value, NOW)).toEqual({ incoming: [], rejected: 1, reasons: [reason] })
   })
 
-  it('that was cut by max_alerts says so, the same each time', () => {
+  it('a payload truncated by max_alerts raises the same notice each time', () => {
     const cut = () => fromAlertmanager({ ...payload(alert()), truncatedAlerts: 12 }, NOW + 5000).incoming[1]
     expect(cut()).toMatchObject({
       status: 'notice',
@@ -178,7 +178,7 @@ describe('a payload of Alertmanager', () => {
     expect(fromAlertmanager({ ...payload(), truncatedAlerts: 1 }, NOW).incoming).toHaveLength(1)
   })
 
-  it('cuts what is too long and says so, without making two alerts one', () => {
+  it('long labels are truncated with a note, without merging two alerts', () => {
     const long = (end: string) => ({ alertname: 'X', path: 'x'.repeat(5000) + end })
     const update = one({ labels: long('a'), fingerprint: undefined, annotations: { description: 'y'.repeat(9000) } })
     expect(update.labels.path).toHaveLength(1024)
@@ -195,12 +195,12 @@ describe('a payload of Alertmanager', () => {
     expect(cut.annotations[CUT_NOTE]).toBe('labels left out: 38 (64 are kept)')
   })
 
-  it('cuts no character in half', () => {
+  it('truncating a label never splits a character', () => {
     const { labels } = one({ labels: { alertname: 'X', a: `${'x'.repeat(1022)}😀😀` } })
     expect(labels.a).toBe(`${'x'.repeat(1022)}…`)
   })
 
-  it('is not confused by names that every object has', () => {
+  it('labels named like properties of Object.prototype are handled correctly', () => {
     const labels = JSON.parse('{"__proto__":"x","constructor":"y","alertname":"X"}')
     const update = one({ labels, fingerprint: undefined })
     expect(Object.entries(update.labels)).toContainEqual(['__proto__', 'x'])

@@ -17,7 +17,10 @@ import {
   wordOf,
 } from './converted.ts'
 
-/** Version 4 of the payload: https://prometheus.io/docs/alerting/latest/configuration/#webhook_config */
+/**
+ * The top-level fields in version 4 of the payload. See
+ * https://prometheus.io/docs/alerting/latest/configuration/#webhook_config
+ */
 const KNOWN_OF_PAYLOAD = new Set([
   'version',
   'groupKey',
@@ -33,13 +36,16 @@ const KNOWN_OF_PAYLOAD = new Set([
 const KNOWN_OF_ALERT = new Set(['status', 'labels', 'annotations', 'startsAt', 'endsAt', 'generatorURL', 'fingerprint'])
 const FINGERPRINT = /^[0-9a-f]{16}$/
 const MAX_REASONS = 5
-/** Of the fields that belong to all alerts of a payload and are kept with each of them. */
+/** The total size limit for the payload-wide fields, which are copied into each of its alerts. */
 const MAX_SHARED_LENGTH = 1024 * 1024
 
-/** `notes`: what was wrong with it, and did not keep it from being taken. */
+/** The result of converting one alert. `notes` lists the defects that did not cause it to be rejected. */
 type One = Result<{ update: AlertUpdate; notes: readonly string[] }>
 
-/** The alerts of an Alertmanager's webhook, each by itself: one that is wrong keeps no other from its way. */
+/**
+ * Converts an Alertmanager webhook payload. Each alert is converted separately, so an invalid one does not block the
+ * others.
+ */
 export function fromAlertmanager(payload: unknown, nowMs: number, part?: Part): Converted {
   if (!isRecord(payload)) return rejectedWhole('an object is expected')
   const { alerts, truncatedAlerts } = payload
@@ -92,9 +98,9 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
     update: {
       kind: 'alert',
       source: labels.drill_id === undefined ? 'alertmanager' : 'drill',
-      // What cannot say that it is over is not.
+      // An alert without a valid status is treated as firing.
       status: status ?? 'firing',
-      // Over all labels as they came, so that what is cut below makes no two alerts one.
+      // The fingerprint covers the original labels, so that truncating them below cannot merge two alerts.
       fingerprint:
         typeof fingerprint === 'string' && FINGERPRINT.test(fingerprint) ? fingerprint : fingerprintOf(labels),
       ...bounded(named(labels), annotations ?? {}),
@@ -107,14 +113,14 @@ function alertOf(alert: Fields, groupStatus: unknown, shared: Fields | undefined
   }
 }
 
-/** In any letter case; undefined where it is another word. */
+/** Parses a status in any letter case. Returns undefined for an unknown status. */
 function statusOf(value: unknown): 'firing' | 'resolved' | undefined {
   if (value === 'firing' || value === 'resolved') return value
   const word = wordOf(value).trim().toLowerCase()
   return word === 'firing' || word === 'resolved' ? word : undefined
 }
 
-/** Alertmanager takes alerts without a name; everything here has one. */
+/** Adds a default `alertname`. Alertmanager accepts alerts without a name, but the watchdog requires one. */
 function named(labels: Labels): Labels {
   return labels.alertname ? labels : { ...labels, alertname: 'unnamed' }
 }
@@ -136,8 +142,8 @@ function unknownOf(fields: Fields, known: ReadonlySet<string>): Fields | undefin
 }
 
 /**
- * `max_alerts` of the receiver cut the payload. Its time is that of the newest alert that is left, so that a repeated
- * payload is the same notice again, here and at the other relay.
+ * Returns a notice that the receiver's `max_alerts` truncated the payload. It takes the time of the newest remaining
+ * alert, so that a repeated payload yields the same notice, both here and at the other relay.
  */
 function truncationOf(payload: Fields, count: number, taken: readonly AlertUpdate[], nowMs: number): AlertUpdate {
   const group = textsOf(payload.groupLabels) ?? {}

@@ -3,8 +3,8 @@ import { isRecord } from '../../core/json.ts'
 import { grouped } from '../answers.ts'
 
 /**
- * What became of one payload. `reasons` name the field that is wrong, also where the alert was taken without it, and hold
- * no more of it than its place. `unread`: the parts that were rejected; missing where that is all of it.
+ * The result of converting one payload. `reasons` names each invalid field without quoting its value, even if the alert
+ * was accepted anyway. `unread` holds the rejected parts, and is missing if the whole payload was rejected.
  */
 export type Converted = {
   readonly incoming: readonly Incoming[]
@@ -13,7 +13,7 @@ export type Converted = {
   readonly unread?: readonly unknown[]
 }
 
-/** Where a part of a long list stands: at which of them it begins, and of how many. */
+/** The position of a batch in a long list: the index of its first item, and the length of the list. */
 export type Part = { readonly first: number; readonly of: number }
 
 export function rejectedWhole(...reasons: string[]): Converted {
@@ -22,17 +22,23 @@ export function rejectedWhole(...reasons: string[]): Converted {
 
 export type Fields = Readonly<Record<string, unknown>>
 
-/** What a script meant as a text: `98` and `true` are words, too. Empty where there is nothing. */
+/**
+ * Converts any JSON value to a string, since scripts may send `98` or `true` as text. A missing value becomes the empty
+ * string.
+ */
 export function wordOf(value: unknown): string {
   if (typeof value === 'string') return value
   return value === undefined || value === null ? '' : (JSON.stringify(value) ?? '')
 }
 
-/** An object of texts; undefined where it is no object. A missing one is empty. */
+/**
+ * Converts an object to a map of strings. Returns an empty map for a missing value, and undefined for any other
+ * non-object.
+ */
 export function textsOf(value: unknown): Labels | undefined {
   if (value === undefined || value === null) return {}
   if (!isRecord(value)) return undefined
-  // The usual case costs nothing: a burst of an Alertmanager is thousands of posts a second.
+  // The common case avoids a copy, because Alertmanager can send thousands of requests per second in a burst.
   for (const name of Object.keys(value)) if (typeof value[name] !== 'string') return wordsOf(value)
   return value as Labels
 }
@@ -44,12 +50,15 @@ function wordsOf(value: Fields): Labels {
 const MAX_LINK_LENGTH = 2048
 const LINK = /^https?:\/\/[^\s\p{Cc}]+$/iu
 
-/** A page that can be opened; undefined for anything else, which stays among the unknown fields. */
+/**
+ * Returns the value if it is an HTTP or HTTPS URL. Otherwise it returns undefined, and the value is kept with the
+ * unknown fields.
+ */
 export function linkOf(value: unknown): string | undefined {
   return typeof value === 'string' && value.length <= MAX_LINK_LENGTH && LINK.test(value) ? value : undefined
 }
 
-/** The words that monitoring systems use, in ours. */
+/** Maps the severity names of other monitoring systems to the watchdog's severities. */
 const SEVERITY_WORDS = new Map<string, AlertSeverity>([
   ...words('info', ['info', 'information', 'informational', 'notice', 'none', 'ok', 'debug', 'low']),
   ...words('warning', ['warning', 'warn', 'minor', 'medium', 'unknown']),
@@ -61,27 +70,31 @@ function words(severity: AlertSeverity, list: readonly string[]): [string, Alert
   return list.map((word) => [word, severity])
 }
 
-/** What a word for a severity means; undefined for one that is not known. */
+/** Returns the severity that a name stands for, or undefined if the name is unknown. */
 export function knownSeverity(word: string): AlertSeverity | undefined {
   return SEVERITY_WORDS.get(word) ?? SEVERITY_WORDS.get(word.trim().toLowerCase())
 }
 
-/** The same with a default: an unknown word is no reason to drop an alert, nor to wake people. */
+/**
+ * Returns the severity that a name stands for, or `warning`. An unknown name should neither drop the alert nor wake
+ * anyone.
+ */
 export function severityOf(word: unknown): AlertSeverity {
   return (typeof word === 'string' ? knownSeverity(word) : undefined) ?? 'warning'
 }
 
-/** RFC 3339, as Go writes its times; a time without a zone is nobody's. */
+/** Matches RFC 3339 times as Go writes them. A time without a zone is ambiguous, so it does not match. */
 const INSTANT = /^\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:[Zz]|[+-]\d\d:?\d\d)$/
 
 export const TIME_EXPECTED = 'a time such as 2025-03-01T12:00:00Z is expected'
 
-/** Of numbers above it milliseconds are meant, below it seconds. */
+/** Numeric timestamps above this value are milliseconds, and smaller ones are seconds. */
 const MAX_SECONDS = 1e11
 
 /**
- * Wall clock milliseconds of a time in a payload. `none`: nothing was said, or Go's zero time (`0001-01-01T00:00:00Z`),
- * which Alertmanager sends for the end of what has not ended. `wrong`: it is something else than a time.
+ * Parses a time in a payload into Unix milliseconds. Returns `none` for a missing value or for Go's zero time
+ * (`0001-01-01T00:00:00Z`), which Alertmanager sends as the end of a firing alert. Returns `wrong` if the value is not
+ * a time.
  */
 export function instantOf(value: unknown): number | 'none' | 'wrong' {
   if (value === undefined || value === null || value === '') return 'none'
@@ -100,7 +113,10 @@ const OF_LABELS: Bounds = { max: 64, nameLength: 128, valueLength: 1024 }
 const OF_ANNOTATIONS: Bounds = { max: 32, nameLength: 128, valueLength: 8192 }
 const MAX_EXTRA_LENGTH = 16 * 1024
 
-/** These stay whatever else has to go: everything that routes, inhibits or names an alert. */
+/**
+ * The labels and annotations that are kept first when others must be dropped, because they route, inhibit or name an
+ * alert.
+ */
 const FIRST = [
   'alertname',
   'severity',
@@ -113,10 +129,10 @@ const FIRST = [
   'runbook_url',
 ]
 
-/** The annotation that says what was cut: nothing is left out in silence. */
+/** The name of the annotation that records what was truncated, so that nothing is dropped silently. */
 export const CUT_NOTE = 'watchdog_cut'
 
-/** Labels and annotations of an alert in a size that a database, a message and a screen can bear. */
+/** Truncates the labels and annotations of an alert to a size that suits the database, notifications and the page. */
 export function bounded(
   labels: Labels,
   annotations: Labels,
@@ -131,7 +147,7 @@ export function bounded(
   }
 }
 
-/** Unknown fields of a payload, as long as they are of a size that is worth keeping. */
+/** Returns the unknown fields of a payload, or a note in their place if they are too large to keep. */
 export function boundedExtra(
   extra: Readonly<Record<string, unknown>>,
   room = MAX_EXTRA_LENGTH,
@@ -143,7 +159,7 @@ export function boundedExtra(
   return { [CUT_NOTE]: `${fields} were left out: there is room for ${grouped(max)}` }
 }
 
-/** At most `most` characters, the last of them an ellipsis where something was cut; never half a character. */
+/** Truncates text to at most `max` characters, ending in an ellipsis. It never splits a surrogate pair. */
 export function shortened(text: string, max: number): string {
   if (text.length <= max) return text
   const end = /[\uD800-\uDBFF]$/.test(text.slice(0, max - 1)) ? max - 2 : max - 1

@@ -7,7 +7,7 @@ const NOW = Date.UTC(2025, 2, 1, 12)
 const converted = (payload: object) => fromGeneric(payload, NOW).incoming[0] as AlertUpdate
 
 describe('an alert of a script', () => {
-  it('needs no more than a title', () => {
+  it('a generic alert needs only a title', () => {
     expect(converted({ title: 'Disk full' })).toEqual({
       kind: 'alert',
       source: 'generic',
@@ -20,7 +20,7 @@ describe('an alert of a script', () => {
     })
   })
 
-  it('may say everything', () => {
+  it('a generic alert can set every field', () => {
     const update = converted({
       status: 'resolved',
       title: 'Disk full',
@@ -50,19 +50,19 @@ describe('an alert of a script', () => {
     })
   })
 
-  it('is resolved by the same title and labels, whatever its severity', () => {
+  it('a generic alert is resolved by the same title and labels, regardless of its severity', () => {
     const fired = converted({ title: 'X', labels: { host: 'a' }, severity: 'critical', status: 'firing' })
     const resolved = converted({ labels: { host: 'a' }, title: 'X', status: 'resolved' })
     expect(resolved).toMatchObject({ fingerprint: fired.fingerprint, endsMs: NOW })
     expect(fired.endsMs).toBeUndefined()
   })
 
-  it('is cut rather than refused where it is long', () => {
+  it('a long generic alert is truncated instead of rejected', () => {
     expect(converted({ title: 'X', description: 'y'.repeat(20_000) }).annotations.watchdog_cut).toBeDefined()
   })
 
   it.each([[null], [[]], [{}], [{ title: '' }], [{ labels: { alertname: '' } }]])(
-    'without a name is refused as %j with a reason',
+    'the generic alert %j has no name and is rejected with a reason',
     (payload) => {
       const { incoming, reasons } = fromGeneric(payload, NOW)
       expect(incoming).toEqual([])
@@ -88,24 +88,24 @@ describe('an alert of a script', () => {
     [{ title: 'Backup', status: 'OK' }, 'status', { status: 'notice', annotations: { status: 'OK' } }],
     [{ alertname: 'DiskFull', host: 'nas' }, 'alertname', { labels: { alertname: 'DiskFull', host: 'nas' } }],
     [{ title: 'x'.repeat(300) }, 'title', { labels: { alertname: `${'x'.repeat(254)}…` } }],
-  ])('is taken as %j, with the name of the field that is wrong', (payload, field, expected) => {
+  ])('the generic alert %j is accepted, and its invalid field is reported', (payload, field, expected) => {
     const { incoming, reasons } = fromGeneric(payload, NOW)
     expect(incoming).toMatchObject([expected])
     expect(reasons.join()).toContain(field)
   })
 
-  it('may come with others in a list, of which one that is wrong keeps no other from its way', () => {
+  it('an invalid generic alert in a list does not block the others', () => {
     const { incoming, rejected, reasons, unread } = fromGeneric([{ title: 'A' }, 5, { title: 'B' }], NOW)
     expect(incoming.map((each) => each.kind === 'alert' && each.labels.alertname)).toEqual(['A', 'B'])
     expect([rejected, unread, reasons.length]).toEqual([1, [5], 1])
   })
 
-  it('may come in the form of an Alertmanager', () => {
+  it('the generic hook accepts the format of Alertmanager', () => {
     const alerts = [{ status: 'firing', labels: { alertname: 'X', severity: 'critical' } }]
     expect(converted({ version: '4', alerts })).toMatchObject({ status: 'firing', severity: 'critical' })
   })
 
-  it('is resolved by the same labels, though they are numbers', () => {
+  it('a generic alert is resolved by the same labels even if they are numbers', () => {
     const fired = converted({ title: 'X', labels: { percent: 98 }, status: 'firing' })
     expect(converted({ title: 'X', labels: { percent: '98' }, status: 'resolved' }).fingerprint).toBe(fired.fingerprint)
   })

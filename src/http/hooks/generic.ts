@@ -19,9 +19,9 @@ import {
 
 const MAX_TITLE = 255
 
-/** One alert, or a list of them, each looked at by itself. */
+/** Converts one generic alert or a list of them. Each is validated separately. */
 export function fromGeneric(payload: unknown, nowMs: number, { first }: Pick<Part, 'first'> = { first: 0 }): Converted {
-  // Grafana and others send the form of an Alertmanager wherever they are pointed to.
+  // Grafana and other programs send Alertmanager's format to whatever URL they are given.
   if (isRecord(payload) && payload.title === undefined && Array.isArray(payload.alerts)) {
     return fromAlertmanager(payload, nowMs)
   }
@@ -37,8 +37,8 @@ export function fromGeneric(payload: unknown, nowMs: number, { first }: Pick<Par
 }
 
 /**
- * One alert in our own form. What does not fit it is named, since a misspelt field would stay unseen for years, and the
- * alert is taken all the same.
+ * Converts one alert in the watchdog's own format. Invalid fields are reported, because a misspelled one could go
+ * unnoticed for years, but the alert is still accepted.
  */
 function oneOf(payload: unknown, nowMs: number): Converted {
   const strict = parse(genericAlert, payload)
@@ -76,10 +76,13 @@ function oneOf(payload: unknown, nowMs: number): Converted {
 
 const STATUSES = ['firing', 'resolved', 'notice'] as const
 const KNOWN = new Set(Object.keys(genericAlert.shape))
-/** Beside the title they say which of several alike it is, and so make another alert. */
+/** The top-level fields that become labels, because they distinguish alerts with the same title. */
 const OF_IDENTITY = ['host', 'hostname', 'instance', 'cluster', 'node', 'service']
 
-/** What a script meant; undefined where there is no name to be found. What has no place of its own stays as a text. */
+/**
+ * Reads an alert that does not match the schema, keeping unknown fields as annotations. Returns undefined if no name
+ * can be found.
+ */
 function looselyRead(written: unknown): GenericAlert | undefined {
   if (!isRecord(written)) return undefined
   const payload = inOurLetters(written)
@@ -120,7 +123,7 @@ function looselyRead(written: unknown): GenericAlert | undefined {
   }
 }
 
-/** `Title` and `starts_at` as we write them. */
+/** Normalizes field names, so that `Title` becomes `title` and `starts_at` becomes `startsAt`. */
 function inOurLetters(payload: Fields): Fields {
   const plain = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '')
   const entries = Object.entries(payload).map(([name, value]) => {

@@ -12,7 +12,10 @@ const MAX_REASONS = 100
 const MAX_REASON = 2000
 const ILL = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)$/i
 
-/** `/heartbeats/NAME`: a call is a sign of life; a body may say that the sender is ill, and why. */
+/**
+ * The hook at `/heartbeats/NAME`. Any request counts as a heartbeat. Its body may report that the sender is unhealthy,
+ * and why.
+ */
 export const heartbeatHook: Hook = {
   label: 'heartbeats',
   methods: ['POST', 'GET', 'HEAD'],
@@ -25,7 +28,7 @@ export const heartbeatHook: Hook = {
   take: takeHeartbeat,
 }
 
-/** Whoever says too much lives as well. */
+/** Records a heartbeat. A request with an oversized body still proves that the sender is alive. */
 async function takeHeartbeat({ alerting, call, bytes, excess }: HookTaking): Promise<HookReply> {
   const read = beatIn(bytes, call)
   const { beat } = read
@@ -36,7 +39,7 @@ async function takeHeartbeat({ alerting, call, bytes, excess }: HookTaking): Pro
   return unavailable(answer.sentence)
 }
 
-/** Whatever a body says, whoever calls lives: only its own word makes it ill. */
+/** Reads a heartbeat from any body, even an invalid one. The sender counts as unhealthy only if it says so. */
 function beatIn(bytes: Buffer, { form }: HookTaking['call']): { readonly beat: HeartbeatIn; readonly wrong?: string } {
   if (bytes.length === 0) return { beat: { well: true, reasons: [] } }
   const said = parseBody(bytes, form)
@@ -47,7 +50,7 @@ function beatIn(bytes: Buffer, { form }: HookTaking['call']): { readonly beat: H
   }
   const wrong = `Its body was not understood: ${said.ok ? strict.sentence : said.sentence}`
   const fields = said.ok && isRecord(said.value) ? said.value : {}
-  // A body that broke off may still have said it.
+  // A truncated body may still contain the status.
   const status = wordOf(fields.status) || (/status["']?\s*[:=]\s*["']?([\w ]+)/i.exec(said.text)?.[1] ?? '')
   const reasons = (Array.isArray(fields.reasons) ? fields.reasons : [fields.reasons])
     .map((reason) => shortened(wordOf(reason), MAX_REASON))

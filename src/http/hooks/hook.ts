@@ -3,20 +3,20 @@ import { API_ERRORS, type ApiErrorCode } from '../../api/errors.ts'
 import type { Alerting, HookGate } from '../../ports/alerting.ts'
 import type { BodyForm } from './parse-body.ts'
 
-/** What is known of a call before its body is read. */
+/** The parts of a hook request that are known before its body is read. */
 export type HookCall = {
-  /** The last part of the path, decoded: the name of a heartbeat. */
+  /** The name of a heartbeat, which is the decoded last segment of the path. */
   readonly name: string
   readonly authorization: string | undefined
   /** The value of `?token=`. */
   readonly token: string | undefined
   readonly form: BodyForm
-  /** The address of who calls, and as what it introduces itself. */
+  /** The address of the client, followed by its User-Agent header. */
   readonly from?: string | undefined
   readonly agent?: string | undefined
 }
 
-/** By how much a body was too large. `skipped`: alerts for which there was no room, where they can be counted. */
+/** Describes an oversized body. `skipped` is the number of alerts that did not fit, if they could be counted. */
 export type Excess = { readonly size: number; readonly maxBytes: number; readonly skipped?: number | undefined }
 
 export type HookTaking = {
@@ -24,30 +24,30 @@ export type HookTaking = {
   readonly nowMs: number
   readonly call: HookCall
   readonly bytes: Buffer
-  /** Where the body was too large: `bytes` is what fits of it. */
+  /** This is set if the body was too large. `bytes` then holds only the part that fits. */
   readonly excess?: Excess | undefined
 }
 
-/** One way to hand something in. */
+/** An endpoint through which other programs submit data. */
 export type Hook = {
-  /** Its label in the metrics. */
+  /** The value of the `hook` label in the metrics. */
   readonly label: string
   readonly methods: readonly string[]
-  /** Where the gate leaves it closed: what has to be configured. */
+  /** The error message for a disabled hook, which says what to configure. */
   readonly closed: string
-  /** The largest body; the gate's own limit where missing. */
+  /** The maximum size of the body. It defaults to the limit of the gate. */
   readonly maxBodyBytes?: number
-  /** Whether the caller may; undefined where the gate leaves the hook closed. */
+  /** Reports whether the client is authorized. Returns undefined if the hook is disabled. */
   admits(gate: HookGate, call: HookCall): boolean | undefined
   take(taking: HookTaking): HookReply | Promise<HookReply>
   /**
-   * Gets a call that may hand something in and is refused before it is read; `bytes` is what there is of its body.
-   * `isWhole`: it did not break off on its way.
+   * Handles an authorized request that could not be read. `bytes` holds whatever arrived of its body, and `isWhole` is
+   * false if the request was cut off.
    */
   lost?(taking: HookTaking, why: string, isWhole: boolean): Promise<void>
 }
 
-/** As what a call of a hook is counted; a payload that was taken in part counts as both. */
+/** The result under which a hook request is counted. A partly accepted payload counts as both accepted and invalid. */
 export type HookResult = 'accepted' | 'unauthorized' | 'invalid' | 'too-large' | 'unavailable'
 
 export type HookReply = {
@@ -55,7 +55,7 @@ export type HookReply = {
   readonly body: unknown
   readonly headers?: Readonly<Record<string, string>>
   readonly counts: readonly HookResult[]
-  /** Where it is the caller that is not wanted, whatever he brings: why. */
+  /** The reason for the rejection, if the client itself was rejected regardless of its payload. */
   readonly refusesCaller?: string
 }
 
@@ -77,12 +77,12 @@ export function refusal(
   }
 }
 
-/** A caller that can wait learns how long: what could not be written now may be in a few seconds. */
+/** Returns a 503 with Retry-After, because a write that failed now may succeed in a few seconds. */
 export function unavailable(sentence: string): HookReply {
   return refusal('unavailable', sentence, 'unavailable', { 'retry-after': '5' })
 }
 
-/** To HEAD nothing but the headers is sent; `ServerResponse` sees to that. */
+/** Writes a reply as JSON. For a HEAD request, `ServerResponse` omits the body. */
 export function sendReply(outgoing: ServerResponse, { status, body, headers }: HookReply): void {
   const text = JSON.stringify(body)
   outgoing.writeHead(status, {

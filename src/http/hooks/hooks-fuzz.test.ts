@@ -11,7 +11,7 @@ import { fromProxmox } from './proxmox.ts'
 const NOW = Date.UTC(2025, 2, 1, 12)
 const READERS = { alertmanager: fromAlertmanager, proxmox: fromProxmox, generic: fromGeneric }
 
-/** Words that the readers look for, so that what is generated gets past their first question. */
+/** The keys and values that the converters look for, so that generated input gets past their first check. */
 const word = fc.constantFrom(
   ...[
     'alerts',
@@ -64,7 +64,7 @@ const { json } = fc.letrec((tie) => ({
 const anything = json.map((value) => JSON.stringify(value))
 const texts = fc.dictionary(fc.oneof(fc.string(), word), fc.string(), { maxKeys: 5 })
 
-/** What the rest of the way relies on. */
+/** Asserts the invariants that the rest of the alert pipeline relies on. */
 function expectSound(update: AlertUpdate): void {
   expect(update.kind).toBe('alert')
   expect(update.fingerprint).toMatch(/^[0-9a-f]{16}$/)
@@ -82,7 +82,7 @@ function expectSound(update: AlertUpdate): void {
 }
 
 describe('any JSON', () => {
-  it.each(Object.entries(READERS))('is read as %s without a throw, into what is sound', (_, read) => {
+  it.each(Object.entries(READERS))('the %s converter turns any JSON into valid alerts without throwing', (_, read) => {
     fc.assert(
       fc.property(anything, (text) => {
         const { incoming, rejected, reasons } = read(JSON.parse(text), NOW)
@@ -94,7 +94,7 @@ describe('any JSON', () => {
     )
   })
 
-  it('keeps no valid alert from its way, wherever it stands', () => {
+  it('a valid alert is accepted at any position among arbitrary JSON values', () => {
     const valid = fc.record({
       status: fc.constantFrom('firing', 'resolved'),
       labels: texts.filter((labels) => Object.keys(labels).length > 0),
@@ -126,7 +126,7 @@ describe('any body on a real socket', () => {
   afterAll(() => served.close())
 
   it.each(['/hooks/alertmanager', '/hooks/proxmox', '/hooks/generic', '/heartbeats/home'])(
-    'to %s is taken or refused with a reason, and never an internal error',
+    'any body posted to %s is accepted or rejected with a reason, and never causes an internal error',
     async (path) => {
       const body = fc.oneof(
         anything.map((text) => Buffer.from(text)),

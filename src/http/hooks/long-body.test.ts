@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { LongBody } from './long-body.ts'
 
-/** What is left of a body that comes in pieces of `step` bytes. */
+/** Returns what is kept of a body that arrives in chunks of `step` bytes. */
 function fitted(text: string, maxBytes: number, step = 1000) {
   const body = new LongBody(maxBytes)
   const bytes = Buffer.from(text)
@@ -13,7 +13,7 @@ function fitted(text: string, maxBytes: number, step = 1000) {
 }
 
 describe('a body that is too large', () => {
-  it('keeps whole elements of its lists, in order, and all that stands around them', () => {
+  it('an oversized body keeps whole list elements in order, and the fields around them', () => {
     const element = fc.oneof(
       fc.string({ unit: 'binary', maxLength: 30 }),
       fc.dictionary(fc.string(), fc.oneof(fc.string(), fc.array(fc.string()), fc.integer())),
@@ -42,7 +42,7 @@ describe('a body that is too large', () => {
     )
   })
 
-  it('keeps the beginning of a long text, and what follows it', () => {
+  it('an oversized body keeps the beginning of a long string, and the fields after it', () => {
     for (const [piece, byte] of [
       ['x', 'x'],
       ['ü', 'ü'],
@@ -57,12 +57,12 @@ describe('a body that is too large', () => {
     }
   })
 
-  it('leaves out one large element and takes the small ones behind it', () => {
+  it('an oversized body drops one large element and keeps the small ones after it', () => {
     const large = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`label${index}`, 'x']))
     expect(fitted(JSON.stringify([1, large, 2, 3]), 1000)).toEqual({ value: [1, 2, 3], skipped: 1 })
   })
 
-  it('that breaks off ends before the element that is not whole', () => {
+  it('an oversized body that is cut off ends before the incomplete element', () => {
     expect(fitted('{"alerts":[{"a":1},{"b":"x', 1000).value).toEqual({ alerts: [{ a: 1 }] })
   })
 })

@@ -1,7 +1,7 @@
 const KIBIBYTE = 1024
-/** More than is kept of any text later on. */
+/** The limit for one string. It is higher than any limit that is applied later. */
 const MAX_TEXT_BYTES = 64 * KIBIBYTE
-/** For what stands behind a list, such as the labels that all its alerts have. */
+/** The space reserved for the fields after a list, such as the labels that all its alerts share. */
 const MAX_REST_BYTES = 64 * KIBIBYTE
 
 const QUOTE = 0x22
@@ -15,9 +15,9 @@ const OBJECT_END = 0x7d
 const ELLIPSIS = Buffer.from('…')
 
 /**
- * Makes a body of JSON that is too large fit into `maxBytes`, while it comes, and with the same work for each byte: long
- * texts keep their beginning, and elements of a list (the alerts of a payload) for which there is no room are left out
- * whole. What stands around them stays, so that the result is JSON where the body was.
+ * Shrinks an oversized JSON body to `maxBytes` as it streams in, with constant work per byte. Long strings are
+ * truncated, and list elements (the alerts of a payload) that do not fit are dropped whole. The surrounding structure
+ * is kept, so valid JSON stays valid.
  */
 export class LongBody {
   readonly #maxBytes: number
@@ -26,7 +26,10 @@ export class LongBody {
   #skipped = 0
 
   #depth = 0
-  /** The depth of the open list whose elements may be left out: a body itself, or directly in it. 0: there is none. */
+  /**
+   * The depth of the open list whose elements may be dropped, or 0 if there is none. That list is the body itself or a
+   * direct child of it.
+   */
   #listDepth = 0
   #elementAt = 0
   #hasElements = false
@@ -35,7 +38,10 @@ export class LongBody {
   #quoted = false
   #textBytes = 0
   #textIsCut = false
-  /** Bytes until the end of an escape, in which no text is cut; -1 before its letter. */
+  /**
+   * The number of bytes left in the current escape sequence, which must not be split. It is -1 right after the
+   * backslash.
+   */
   #escape = 0
 
   constructor(maxBytes: number) {
@@ -43,7 +49,7 @@ export class LongBody {
     this.#kept = Buffer.allocUnsafe(maxBytes)
   }
 
-  /** Elements of a list that were left out. */
+  /** The number of list elements that were dropped. */
   get skipped(): number {
     return this.#skipped
   }
@@ -56,7 +62,10 @@ export class LongBody {
     }
   }
 
-  /** What there was room for; a list in which the body broke off ends before the element that is not whole. */
+  /**
+   * Returns the bytes that fit. If the body was cut off inside a list, the list is closed before the incomplete
+   * element.
+   */
   end(): Buffer {
     if (this.#listDepth > 0) {
       this.#at = this.#elementAt

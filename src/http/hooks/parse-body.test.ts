@@ -6,29 +6,29 @@ const parse = (text: string) => parseBody(Buffer.from(text))
 const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth)
 
 describe('the body of a hook', () => {
-  it('is JSON, with or without a byte order mark', () => {
+  it('a JSON body is parsed with or without a byte order mark', () => {
     expect(parse('{"a":"é"}')).toMatchObject({ ok: true, value: { a: 'é' }, notes: [] })
     expect(parse('\uFEFF[1]')).toMatchObject({ ok: true, value: [1], notes: [] })
   })
 
-  it.each(['', ' \n', '\uFEFF'])('that is empty is distinguished from one that is wrong', (text) => {
+  it.each(['', ' \n', '\uFEFF'])('an empty body gets a different error than an invalid one', (text) => {
     expect(parse(text)).toMatchObject({ ok: false, sentence: expect.stringContaining('is empty') })
   })
 
-  it('says where it is wrong, and repeats nothing of it', () => {
+  it('the error for an invalid body gives the position and quotes none of the body', () => {
     const found = parse('{"password":"hunter2" oops}')
     expect(found).toMatchObject({ ok: false, sentence: 'The body is not JSON (at character 23).' })
     expect(parse('hunter2')).toMatchObject({ ok: false, sentence: expect.not.stringContaining('hunter2') })
   })
 
-  it('may nest, but not without end', () => {
+  it('a body may be nested only up to the limit', () => {
     expect(parse(nested(MAX_NESTING)).ok).toBe(true)
     expect(parse(nested(MAX_NESTING + 1)).ok).toBe(false)
     expect(parse('{"a":'.repeat(MAX_NESTING + 1)).ok).toBe(false)
     expect(parse('['.repeat(1_000_000))).toMatchObject({ ok: false, sentence: 'The body nests deeper than 32 levels.' })
   })
 
-  it('does not count brackets within texts', () => {
+  it('brackets inside strings do not count as nesting', () => {
     const text = JSON.stringify({ a: '[{'.repeat(100), b: `"${'['.repeat(100)}\\`, c: '\\"['.repeat(50) })
     expect(parse(text).ok).toBe(true)
     expect(parse(`["\\\\",${nested(MAX_NESTING)}]`).ok).toBe(false)
@@ -38,7 +38,7 @@ describe('the body of a hook', () => {
     ['a raw line break', '{"a":"1\n2\r\n\t3\u0000"}', '1\n2\r\n\t3\u0000'],
     ['a path of Windows', '{"a":"D:\\backup\\x"}', 'D:\backup\\x'],
     ['both, and escapes that are in order', '{"a":"\\"\\\\\\u00e9\n\\q"}', '"\\é\n\\q'],
-  ])('with %s within a text is read as it is meant, and says so', (_, text, value) => {
+  ])('a body with %s inside a string is repaired, and the repair is reported', (_, text, value) => {
     expect(parse(text)).toMatchObject({ ok: true, value: { a: value }, notes: [expect.stringContaining('not JSON')] })
   })
 
@@ -56,11 +56,11 @@ describe('the body of a hook', () => {
     ['a comma too many', '{"title":"a,}","b":[1,2,],}', { title: 'a,}', b: [1, 2] }],
     ['a number that is none', '{"title":"x","load":NaN}', { title: 'x', load: 'NaN' }],
     ['quotes of a word processor', '{“title”: “x”}', { title: 'x' }],
-  ])('with %s is read as it is meant, and says so', (_, text, value) => {
+  ])('a body with %s is repaired, and the repair is reported', (_, text, value) => {
     expect(parse(text)).toMatchObject({ ok: true, value, notes: [expect.stringContaining('not JSON')] })
   })
 
-  it('may be the fields of a form', () => {
+  it('a body may consist of form fields', () => {
     expect(parse('title=Disk+full&labels[host]=nas&labels%5Bx%5D=1&a=%C3%A9')).toMatchObject({
       value: { title: 'Disk full', labels: { host: 'nas', x: '1' }, a: 'é' },
     })
@@ -84,11 +84,11 @@ describe('the body of a hook', () => {
     ['a code page', Buffer.from([0x7b, 0x22, 0x61, 0x22, 0x3a, 0x22, 0x81, 0x22, 0x7d]), { type: 'a/b;charset=cp866' }],
     ['UTF-8 in an unknown one', Buffer.from('{"a":"ü"}'), { type: 'a/b; charset=klingon' }],
     ['a compressed one', gzipSync('{"a":"ü"}'), { encoding: 'gzip' }],
-  ])('in %s', (name, bytes, form) => {
+  ])('a body in %s is decoded correctly', (name, bytes, form) => {
     expect(parseBody(bytes, form)).toMatchObject({ ok: true, value: { a: name === 'a code page' ? 'Б' : 'ü' } })
   })
 
-  it('that is no text at all is no reason to fail', () => {
+  it('a binary body does not make the parser throw', () => {
     expect(parseBody(Buffer.from([0xff, 0x00])).ok).toBe(false)
     expect(parseBody(Buffer.from([0x1f, 0x8b, 1, 2]), { encoding: 'gzip', type: 'charset=' }).ok).toBe(false)
   })

@@ -3,10 +3,13 @@ import { unzipSync } from 'node:zlib'
 import { parseJson } from '../../core/json.ts'
 import type { Failure, Result } from '../../core/result.ts'
 
-/** Deeper than any payload that means something, and shallow enough for whoever walks it. */
+/** The nesting limit is deeper than any real payload, and shallow enough for recursive code to handle. */
 export const MAX_NESTING = 32
 
-/** `notes`: what was wrong with it all the same. `text`: what there is, for people. */
+/**
+ * The result of parsing a body. `notes` lists the defects that were repaired, and `text` is the decoded body for
+ * display.
+ */
 export type ParsedBody = Result<{ value: unknown; notes: readonly string[]; text: string }, Failure<{ text: string }>>
 
 const REPAIRED = 'the body is not JSON: its strings contain raw line breaks or lone backslashes, which were repaired'
@@ -15,9 +18,9 @@ const LOOSE =
   'the body is not JSON: it has quotes other than ", a trailing comma, or unquoted words, which were repaired'
 
 /**
- * What a body says: JSON, whatever its content type, or the fields of a form. JSON is read also where somebody put text
- * into it without escaping it, as a template does that is not careful. The nesting is looked at before it is parsed: a few
- * megabytes of brackets would otherwise become millions of arrays. Nothing of the body is repeated in a sentence.
+ * Parses a body as JSON, regardless of its content type, or as form fields. It repairs JSON into which a template
+ * inserted unescaped text. Nesting is checked before parsing, because a few megabytes of brackets would become millions
+ * of arrays. Error messages never quote the body.
  */
 export function parseBody(bytes: Buffer, form: BodyForm = {}): ParsedBody {
   const text = textOfBody(bytes, form)
@@ -49,7 +52,7 @@ function nestsTooDeep(text: string): boolean {
       if (character === 0x5c) index += 1
       else if (character === 0x22) quoted = false
     } else if (character === 0x22) quoted = true
-    // With this bit set, a square bracket is its curly one.
+    // Setting this bit turns a square bracket into the matching curly one.
     else if ((character | 0x20) === 0x7b) {
       depth += 1
       if (depth > MAX_NESTING) return true
@@ -58,7 +61,7 @@ function nestsTooDeep(text: string): boolean {
   return false
 }
 
-/** Within texts: control characters as JSON writes them, and backslashes that escape nothing as themselves. */
+/** Escapes the control characters and stray backslashes inside the strings of a JSON text. */
 function escaped(text: string): string {
   const pieces: string[] = []
   let copied = 0
@@ -80,7 +83,7 @@ function escaped(text: string): string {
   return [...pieces, text.slice(copied)].join('')
 }
 
-/** Longer ones are made by programs. */
+/** Longer bodies are not parsed leniently, because they come from programs and are not written by hand. */
 const MAX_LOOSE = 256 * 1024
 const TEXT = /"(?:[^"\\]|\\.)*"|'((?:[^'\\]|\\.)*)'|[“”„]([^“”„"]*)[“”]/
 const LOOSE_PARTS = new RegExp(
@@ -96,7 +99,7 @@ const WORDS: Readonly<Record<string, string>> = {
   null: 'null',
 }
 
-/** What Python prints and JavaScript takes, as JSON: `{'title': 'x', ok: True,}`. */
+/** Converts a Python or JavaScript literal, such as `{'title': 'x', ok: True,}`, to JSON. */
 function strict(text: string): string {
   return text.replace(LOOSE_PARTS, (part, single?: string, curly?: string) => {
     const inner = single ?? curly
@@ -106,7 +109,7 @@ function strict(text: string): string {
   })
 }
 
-/** The fields of `multipart/form-data`, as `curl --form` sends them. */
+/** Parses the fields of `multipart/form-data`, as `curl --form` sends them. */
 function partsIn(text: string, type = ''): Readonly<Record<string, unknown>> | undefined {
   const boundary = /^multipart\/form-data\b.*\bboundary="?([^";]+)/i.exec(type)?.[1]
   if (boundary === undefined) return undefined
@@ -120,14 +123,16 @@ function partsIn(text: string, type = ''): Readonly<Record<string, unknown>> | u
 
 const FIELD = /^([\w.-]{1,60})(?:\[([\w.-]{1,60})\])?=/
 
-/** `title=Disk+full&labels[host]=nas`, or a `payload` of JSON as some programs post it. */
+/**
+ * Parses a URL-encoded form, such as `title=Disk+full&labels[host]=nas`, or one whose only field is a JSON `payload`.
+ */
 function formIn(text: string): Readonly<Record<string, unknown>> | undefined {
   const parts = text.trim().split('&')
   if (!parts.every((part) => FIELD.test(part.replace(/%5B/i, '[').replace(/%5D/i, ']')))) return undefined
   return nested(new URLSearchParams(text.trim()))
 }
 
-/** `labels[host]` is the host among the labels. */
+/** Builds an object from form fields, so that `labels[host]` becomes the `host` property of `labels`. */
 function nested(given: Iterable<readonly [string, string]>): Readonly<Record<string, unknown>> {
   const fields = new Map<string, string | Map<string, string>>()
   for (const [name, value] of given) {
@@ -146,15 +151,15 @@ function nested(given: Iterable<readonly [string, string]>): Readonly<Record<str
   return Object.fromEntries(entries)
 }
 
-/** What the headers say of a body. */
+/** The content type and encoding that the headers declare for a body. */
 export type BodyForm = { readonly type?: string | undefined; readonly encoding?: string | undefined }
 
 const MAX_UNPACKED_BYTES = 16 * 1024 * 1024
 
 /**
- * The text of a body, without a byte order mark. Scripts on Windows write UTF-16, old ones Latin-1, and few say so: what
- * is declared counts only where the bytes bear it out, and what is no UTF-8 is read as Windows-1252, in which every byte
- * is a character.
+ * Decodes a body and removes its byte order mark. Windows scripts write UTF-16 and old ones Latin-1, usually without
+ * declaring it. A declared charset is therefore used only if the bytes are valid in it. Invalid UTF-8 is read as
+ * Windows-1252, in which every byte is a character.
  */
 function textOfBody(packed: Buffer, { type = '', encoding = '' }: BodyForm): string {
   const bytes = /gzip|deflate/i.test(encoding) ? unpacked(packed) : packed
@@ -165,7 +170,7 @@ function textOfBody(packed: Buffer, { type = '', encoding = '' }: BodyForm): str
   return isUtf8(bytes) ? bytes.toString('utf8').replace(/^\uFEFF/, '') : (decoded(bytes, 'windows-1252') ?? '')
 }
 
-/** UTF-16 by its mark, or by the zeros that it has beside every character of ASCII. */
+/** Detects UTF-16 by its byte order mark, or by the zero byte next to each ASCII character. */
 function markedAs(bytes: Buffer): string | undefined {
   const [first, second] = bytes
   if (bytes.length < 2 || first === undefined || second === undefined) return undefined
@@ -173,7 +178,7 @@ function markedAs(bytes: Buffer): string | undefined {
   return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? 'utf-16be' : undefined
 }
 
-/** Undefined where the charset is not known, or is another one than that of the bytes. */
+/** Decodes the bytes. Returns undefined if the charset is unknown or the bytes are invalid in it. */
 function decoded(bytes: Buffer, charset: string): string | undefined {
   try {
     return new TextDecoder(charset, { fatal: true }).decode(bytes)

@@ -16,7 +16,9 @@ type Notification = {
   readonly fields: Readonly<Record<string, string>>
 }
 
-/** What the target's engine does: nothing is escaped unasked, `escape` and `json` are those of serde_json. */
+/**
+ * Renders the template as Proxmox does: nothing is escaped by default, and `escape` and `json` behave like serde_json.
+ */
 function rendered(notification: Notification): string {
   return TEMPLATE.replace(/\{\{ (?:(escape|json) )?(\w+) \}\}/g, (_, how: string | undefined, name: string) => {
     const value = notification[name as keyof Notification]
@@ -38,7 +40,7 @@ const converted = (over: Partial<Notification> = {}) =>
   fromProxmox(JSON.parse(rendered(notification(over))), NOW).incoming[0] as AlertUpdate
 
 describe('a notification of Proxmox', () => {
-  it('comes through the template of the documentation as it was', () => {
+  it('a Proxmox notification passes through the documented template unchanged', () => {
     expect(converted()).toEqual({
       kind: 'alert',
       source: 'proxmox',
@@ -69,7 +71,7 @@ describe('a notification of Proxmox', () => {
     ['error', 'critical'],
     ['unknown', 'warning'],
     ['something new', 'warning'],
-  ])('of severity %s is %s', (severity, meant) => {
+  ])('the Proxmox severity %s maps to %s', (severity, meant) => {
     expect(converted({ severity }).severity).toBe(meant)
   })
 
@@ -83,16 +85,16 @@ describe('a notification of Proxmox', () => {
     ['tape-backup', 'info', 'ProxmoxTapeBackup'],
     ['', 'info', 'ProxmoxNotification'],
     ['__proto__', 'info', 'ProxmoxProto'],
-  ])('of type %s and severity %s is called %s', (type, severity, name) => {
+  ])('a Proxmox notification of type %s and severity %s is named %s', (type, severity, name) => {
     expect(converted({ severity, fields: { type } }).labels.alertname).toBe(name)
   })
 
-  it('is another one where only the title differs', () => {
+  it('two Proxmox notifications that differ only in their title are separate alerts', () => {
     const mail = (title: string) => converted({ title, fields: { type: 'system-mail' } }).fingerprint
     expect(mail('SMART error on sda')).not.toBe(mail('SMART error on sdb'))
   })
 
-  it('is taken with less than the template gives', () => {
+  it('a Proxmox notification with fewer fields than the template is accepted', () => {
     const bare = (payload: unknown) => fromProxmox(payload, NOW).incoming[0]
     expect(bare({ title: 'Test notification' })).toMatchObject({ severity: 'warning', startsMs: NOW })
     expect(bare({ message: 'first line\nsecond' })).toMatchObject({ annotations: { summary: 'first line' } })
@@ -101,7 +103,7 @@ describe('a notification of Proxmox', () => {
     expect(bare({ title: 'x', fields: { 'a b': 5, '1x': true } })).toMatchObject({ labels: { a_b: '5', _1x: 'true' } })
   })
 
-  it('keeps a long log within bounds', () => {
+  it('a long log in a Proxmox notification is truncated', () => {
     const { annotations } = converted({ message: 'line\n'.repeat(100_000) })
     expect(annotations.description?.length).toBe(8192)
     expect(annotations.watchdog_cut).toBe('annotations shortened: 1 (to 8,192 characters)')
@@ -110,7 +112,7 @@ describe('a notification of Proxmox', () => {
   it.each([
     [null, 'an object is expected'],
     [{}, 'title: it is missing'],
-  ])('is refused as %j', (payload, reason) => {
+  ])('the Proxmox payload %j is rejected', (payload, reason) => {
     const { incoming, reasons } = fromProxmox(payload, NOW)
     expect(incoming).toEqual([])
     expect(reasons[0]).toContain(reason)
@@ -125,7 +127,7 @@ describe('a notification of Proxmox', () => {
     [{ title: 'x', timestamp: -1 }, { startsMs: NOW }, 'timestamp: seconds'],
     [{ title: 'x', timestamp: 5e-324 }, { startsMs: NOW }, 'timestamp: seconds'],
     [{ title: 'x', timestamp: 1e300 }, { startsMs: NOW }, 'timestamp: seconds'],
-  ])('is taken as %j, with what is wrong', (payload, expected, reason) => {
+  ])('the Proxmox payload %j is accepted, and its invalid fields are reported', (payload, expected, reason) => {
     const { incoming, reasons } = fromProxmox(payload, NOW)
     expect(incoming).toMatchObject([expected])
     expect(reasons.join()).toContain(reason)

@@ -15,7 +15,7 @@ import {
 const KNOWN = new Set(['title', 'message', 'severity', 'timestamp', 'fields'])
 const MAX_TITLE_LENGTH = 200
 
-/** What a notification of a type is called, and what where its severity is `error`. */
+/** Maps each notification type to two alert names: the normal one, and the one for severity `error`. */
 const NAMES = new Map<string, readonly [string, string]>([
   ['vzdump', ['ProxmoxBackup', 'ProxmoxBackupFailed']],
   ['replication', ['ProxmoxReplication', 'ProxmoxReplicationFailed']],
@@ -25,9 +25,10 @@ const NAMES = new Map<string, readonly [string, string]>([
 ])
 
 /**
- * A notification of Proxmox VE (8.3 and later) or Proxmox Backup Server in the form of our template (docs/hooks.md):
- * `title`, `message`, `severity` (info, notice, warning, error, unknown), `timestamp` in seconds, and `fields`, of which
- * `type`, `hostname` and `job-id` are the usual ones. It becomes a notice: Proxmox reports what happened, never an end.
+ * Converts a notification from Proxmox VE (8.3 and later) or Proxmox Backup Server that uses the template in
+ * docs/hooks.md. It has `title`, `message`, `severity` (info, notice, warning, error, unknown), `timestamp` in seconds,
+ * and `fields`, usually `type`, `hostname` and `job-id`. The result is a notice, because Proxmox never reports that
+ * something is resolved.
  */
 export function fromProxmox(payload: unknown, nowMs: number): Converted {
   if (!isRecord(payload))
@@ -57,7 +58,7 @@ function noticeOf(
     alertname: nameOf(fields.type, word),
     severity: word,
     ...(fields.hostname === undefined ? {} : { host: fields.hostname }),
-    // Two mails of one second differ in nothing else.
+    // The title is a label, because two mails sent in the same second may differ in nothing else.
     title: shortened(title, MAX_TITLE_LENGTH),
   }
   const unknown = Object.fromEntries(
@@ -91,7 +92,7 @@ function nameOf(type: string | undefined, severity: string): string {
   return `Proxmox${words.join('')}${failed ? 'Failed' : ''}`
 }
 
-/** `job-id` becomes `job_id`: names of labels as every part of the way takes them. */
+/** Converts fields to labels whose names are valid everywhere, so that `job-id` becomes `job_id`. */
 function fieldLabels(fields: unknown): Record<string, string> | undefined {
   if (fields === undefined || fields === null) return {}
   if (!isRecord(fields)) return undefined

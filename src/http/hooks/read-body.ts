@@ -3,29 +3,31 @@ import { createUnzip } from 'node:zlib'
 import { LongBody } from './long-body.ts'
 
 /**
- * `too-large`: what fits of it. `gone`: the caller went away, or was too slow for the server's own time limit; with what
- * had come by then.
+ * A request body. For `too-large`, `bytes` holds the part that fits. For `gone`, the client disconnected or timed out,
+ * and `bytes` holds what had arrived.
  */
 export type Body = {
   readonly kind: 'whole' | 'too-large' | 'gone'
   readonly bytes: Buffer
-  /** Of the whole body, as far as it was read. */
+  /** The total number of bytes that were read, including those that were dropped. */
   readonly size: number
-  /** Alerts that had no room; missing where they cannot be counted. */
+  /** The number of alerts that did not fit. It is missing if they cannot be counted. */
   readonly skipped?: number
 }
 
-/** So much of a body that is too large is still read: a caller that writes on hears no answer. */
+/**
+ * An oversized body is still read up to this size, because a client that is still writing does not see the response.
+ */
 export const MAX_READ_BYTES = 128 * 1024 * 1024
-/** What is kept of one that breaks off, for people. */
+/** The number of bytes of a truncated body that are kept for the notification. */
 const BEGINNING_BYTES = 16 * 1024
 const PACKED = /gzip|deflate/i
 
-/** Reads the body of a request, unpacked, and keeps never more than `maxBytes` of it. */
+/** Reads and decompresses the body of a request, keeping at most `maxBytes` of it. */
 export async function readBody(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
   const body = await received(incoming, maxBytes)
   const { kind, bytes, size } = body
-  // What is declared counts only where the bytes bear it out.
+  // The declared encoding is trusted only if the first byte matches it.
   const isPacked = PACKED.test(incoming.headers['content-encoding'] ?? '') && (bytes[0] === 0x1f || bytes[0] === 0x78)
   if (!isPacked) return body
   return kind === 'too-large' ? { kind, bytes: Buffer.alloc(0), size } : unpacked(body, maxBytes)
@@ -52,7 +54,7 @@ function received(incoming: IncomingMessage, maxBytes: number): Promise<Body> {
   })
 }
 
-/** A few bytes may unpack to thousands of times as many. */
+/** Decompresses a body within the size limit, because a few bytes can expand thousands of times. */
 async function unpacked(packed: Body, maxBytes: number): Promise<Body> {
   const room = new Room(maxBytes)
   const unzip = createUnzip()
@@ -68,7 +70,7 @@ async function unpacked(packed: Body, maxBytes: number): Promise<Body> {
   return packed.kind === 'gone' ? { ...room.body(), kind: 'gone' } : room.body()
 }
 
-/** Keeps a body as it is, and from the limit on what fits of it. */
+/** Buffers a body unchanged up to the size limit. Beyond the limit, it shrinks the body to fit. */
 class Room {
   size = 0
   readonly #maxBytes: number

@@ -6,7 +6,9 @@ import { parseBody } from './parse-body.ts'
 
 const MAX_BODY_BYTES = 1024 * 1024
 
-/** Where events stand here, for the other relay: what this one delivered, that one need not. */
+/**
+ * The hook that tells the other relay the delivery state of events, so that it can skip those that this one delivered.
+ */
 export const relayHook: Hook = {
   label: 'relay',
   methods: ['POST'],

@@ -33,7 +33,7 @@ const post = (path: string, body: string | Buffer, headers: Record<string, strin
 const errorOf = async (answer: Response) => apiError.parse(await answer.json()).error
 
 describe('a hook for alerts', () => {
-  it('answers once it is written down, with what its schema promises', async () => {
+  it('an alert hook responds after the alerts are stored, and the response matches its schema', async () => {
     const answer = await post('/hooks/alertmanager', payload(alert, { labels: 5 }))
     expect(answer.status).toBe(200)
     expect(answer.headers.get('cache-control')).toBe('no-store')
@@ -50,7 +50,7 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { accepted: 1, invalid: 1 } })
   })
 
-  it('takes Proxmox and scripts, whatever they call their content', async () => {
+  it('the Proxmox and generic hooks accept any content type', async () => {
     const headers = { ...BEARER, 'content-type': 'application/x-www-form-urlencoded' }
     expect((await post('/hooks/proxmox', '{"title":"Test notification","severity":"info"}', headers)).status).toBe(200)
     expect((await post('/hooks/generic/', '{"title":"Disk full"}', headers)).status).toBe(200)
@@ -61,7 +61,7 @@ describe('a hook for alerts', () => {
     ['bearer', '', BEARER],
     ['basic', '', { authorization: `Basic ${Buffer.from(`am:${HOOK_TOKEN}`).toString('base64')}` }],
     ['query', `?token=${HOOK_TOKEN}`, {}],
-  ])('lets in by %s', async (_, query, headers) => {
+  ])('an alert hook accepts authentication by %s', async (_, query, headers) => {
     expect((await post(`/hooks/generic${query}`, '{"title":"X"}', headers as Record<string, string>)).status).toBe(200)
   })
 
@@ -70,7 +70,7 @@ describe('a hook for alerts', () => {
     ['another token', '', { authorization: 'Bearer wrong-one' }],
     ['an empty token', '?token=', {}],
     ['another scheme', '', { authorization: `Digest ${HOOK_TOKEN}` }],
-  ])('keeps out with %s, and takes nothing', async (_, query, headers) => {
+  ])('an alert hook rejects a request with %s, and stores nothing', async (_, query, headers) => {
     const answer = await post(`/hooks/alertmanager${query}`, payload(alert), headers as Record<string, string>)
     expect(answer.status).toBe(401)
     expect(answer.headers.get('www-authenticate')).toMatch(/^Bearer .*, Basic /)
@@ -83,7 +83,7 @@ describe('a hook for alerts', () => {
     expect(served.notices).toEqual([sentence])
   })
 
-  it('says that it cannot be written, and when to come back', async () => {
+  it('an alert hook reports a failed write, and says when to retry', async () => {
     alerting.commit = { ok: false, code: 'full', sentence: 'The disk is full.' }
     const answer = await post('/hooks/alertmanager', payload(alert))
     expect(answer.status).toBe(503)
@@ -92,12 +92,15 @@ describe('a hook for alerts', () => {
     expect(alerting.counted).toEqual({ alertmanager: { unavailable: 1 } })
   })
 
-  it.each(['GET', 'HEAD', 'PUT', 'DELETE', 'OPTIONS', 'PATCH'])('counts a %s as invalid', async (method) => {
-    const answer = await fetch(`${served.url}/hooks/alertmanager`, { method, headers: BEARER })
-    expect(answer.status).toBe(405)
-    expect(answer.headers.get('allow')).toBe('POST')
-    expect(alerting.counted).toEqual({ alertmanager: { invalid: 1 } })
-  })
+  it.each(['GET', 'HEAD', 'PUT', 'DELETE', 'OPTIONS', 'PATCH'])(
+    'an alert hook counts a %s request as invalid',
+    async (method) => {
+      const answer = await fetch(`${served.url}/hooks/alertmanager`, { method, headers: BEARER })
+      expect(answer.status).toBe(405)
+      expect(answer.headers.get('allow')).toBe('POST')
+      expect(alerting.counted).toEqual({ alertmanager: { invalid: 1 } })
+    },
+  )
 
   it.each([
     ['nothing', '', 'empty'],
@@ -108,14 +111,14 @@ describe('a hook for alerts', () => {
     ['a number', '5', 'object'],
     ['no alerts', '{}', 'alerts'],
     ['only wrong alerts', payload({ labels: {} }), 'alerts.0.labels'],
-  ])('refuses %s with a reason', async (_, body, reason) => {
+  ])('an alert hook rejects %s with a reason', async (_, body, reason) => {
     const answer = await post('/hooks/alertmanager', body)
     expect(answer.status).toBe(400)
     expect((await errorOf(answer)).sentence).toContain(reason)
     expect(alerting.counted).toEqual({ alertmanager: { invalid: 1 } })
   })
 
-  it('refuses what is too large, declared or not, and the connection of nobody else suffers', async () => {
+  it('an alert hook rejects an oversized body, declared or not, without affecting other connections', async () => {
     const declared = await post('/hooks/alertmanager', ' '.repeat(200_000))
     expect([declared.status, (await errorOf(declared)).code]).toEqual([413, 'too-large'])
     const stream = new ReadableStream({
@@ -130,7 +133,7 @@ describe('a hook for alerts', () => {
     expect((await post('/hooks/alertmanager', payload(alert))).status).toBe(200)
   })
 
-  it('takes a payload that fits exactly', async () => {
+  it('an alert hook accepts a payload of exactly the maximum size', async () => {
     const body = payload(alert)
     gate = fakeGate({ maxBodyBytes: Buffer.byteLength(body) })
     expect((await post('/hooks/alertmanager', body)).status).toBe(200)
@@ -138,7 +141,7 @@ describe('a hook for alerts', () => {
     expect((await post('/hooks/alertmanager', body)).status).toBe(413)
   })
 
-  it('is not there where it is not configured', async () => {
+  it('an alert hook is not found if hooks are not configured', async () => {
     gate = { maxBodyBytes: 1024 }
     for (const path of [
       '/hooks/alertmanager',
@@ -162,18 +165,18 @@ describe('a hook for alerts', () => {
     '/relay/',
     '/relay/x',
     '/heartbeats/',
-  ])('has nothing at %s', async (path) => {
+  ])('there is no hook at %s', async (path) => {
     const answer = await post(path, payload(alert))
     expect([answer.status, (await errorOf(answer)).code]).toEqual([404, 'not-found'])
   })
 
-  it('says so where no alert path runs', async () => {
+  it('an alert hook reports that alerting is not running', async () => {
     served.daemon.alerting = undefined
     expect((await post('/hooks/alertmanager', payload(alert))).status).toBe(503)
     expect((await post('/hooks/alertmanager', payload(alert), {})).status).toBe(401)
   })
 
-  it('is on the network side alone', async () => {
+  it('alert hooks are served on the port and not on the socket', async () => {
     const status = await new Promise((resolve, reject) => {
       const outgoing = request({
         socketPath: served.socketPath,
@@ -192,7 +195,7 @@ describe('a connection to the hooks', () => {
   const head = (length: number, extra = '') =>
     `POST /hooks/alertmanager HTTP/1.1\r\nhost: w\r\nauthorization: Bearer ${HOOK_TOKEN}\r\ncontent-length: ${length}\r\n${extra}\r\n`
 
-  it('is kept for the next post, also after a refusal', async () => {
+  it('a hook connection stays open for the next request, even after a rejection', async () => {
     const connection = new RawConnection(served.url)
     const body = payload(alert)
     connection.send(head(body.length) + body)
@@ -201,13 +204,13 @@ describe('a connection to the hooks', () => {
     await connection.answers(2)
     connection.send(`POST /hooks/generic HTTP/1.1\r\nhost: w\r\ncontent-length: 3\r\n\r\n{}.`)
     await connection.answers(3)
-    // Two at once, one behind the other.
+    // Send two pipelined requests at once.
     connection.send((head(body.length) + body).repeat(2))
     expect(await connection.answers(5)).toEqual(['200', '400', '401', '200', '200'])
     connection.end()
   })
 
-  it('that breaks off in the middle of a body hands nothing over', async () => {
+  it('a hook connection that closes in the middle of a body delivers no alert', async () => {
     const connection = new RawConnection(served.url)
     connection.send(head(500) + payload(alert))
     await new Promise((resolve) => connection.socket.once('ready', resolve))
@@ -217,14 +220,14 @@ describe('a connection to the hooks', () => {
     expect(alerting.taken).toHaveLength(1)
   })
 
-  it('of a caller who may not is answered before the body comes', async () => {
+  it('an unauthorized hook client gets its response before it sends the body', async () => {
     const connection = new RawConnection(served.url)
     connection.send('POST /hooks/alertmanager HTTP/1.1\r\nhost: w\r\ncontent-length: 4000000000\r\n\r\n')
     expect(await connection.answers(1)).toEqual(['401'])
     connection.end()
   })
 
-  it('may send a body byte by byte', async () => {
+  it('a hook client may send its body one byte at a time', async () => {
     const connection = new RawConnection(served.url)
     const body = payload({ ...alert, labels: { alertname: 'Größe' } })
     connection.send(head(Buffer.byteLength(body)))
@@ -234,7 +237,7 @@ describe('a connection to the hooks', () => {
     connection.end()
   })
 
-  it('64 at a time are all answered', async () => {
+  it('64 concurrent hook requests all get a response', async () => {
     for (let round = 0; round < 10; round += 1) {
       const answers = await Promise.all(Array.from({ length: 64 }, () => post('/hooks/alertmanager', payload(alert))))
       expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]))
@@ -244,7 +247,7 @@ describe('a connection to the hooks', () => {
 })
 
 describe('a heartbeat', () => {
-  it.each(['POST', 'GET', 'HEAD'])('by %s is taken', async (method) => {
+  it.each(['POST', 'GET', 'HEAD'])('a heartbeat sent with %s is accepted', async (method) => {
     const answer = await fetch(`${served.url}/heartbeats/home`, { method, headers: BEARER })
     expect(answer.status).toBe(200)
     if (method !== 'HEAD') {
@@ -255,14 +258,14 @@ describe('a heartbeat', () => {
     expect(alerting.counted).toEqual({ heartbeats: { accepted: 1 } })
   })
 
-  it('may say that its sender is ill, and more than is known here', async () => {
+  it('a heartbeat may report an unhealthy sender, and may have unknown fields', async () => {
     const body = { status: 'ill', reasons: ['No round for 90 s.'], sender: 'attic', later: 1 }
     expect((await post('/heartbeats/home', JSON.stringify(body))).status).toBe(200)
     const beat = { well: false, reasons: ['No round for 90 s.'], sender: 'attic' }
     expect(alerting.beats).toEqual([['home', beat]])
   })
 
-  it('of another watchdog is understood', async () => {
+  it('a heartbeat from another watchdog is accepted', async () => {
     const token = new Disclosed(HOOK_TOKEN)
     const settings = {
       ...watchdogSettings.parse({ url: served.url, expectedAs: 'home', token: { env: 'UNUSED' } }),
@@ -279,7 +282,7 @@ describe('a heartbeat', () => {
     ])
   })
 
-  it('of nobody who is expected is not found, and counted', async () => {
+  it('a heartbeat with an unexpected name is not found, and is counted', async () => {
     for (const name of ['other', '..%2Fhome', '__proto__', 'a%20b']) {
       const answer = await post(`/heartbeats/${name}`, '')
       expect([answer.status, (await errorOf(answer)).code], name).toEqual([404, 'not-found'])
@@ -289,7 +292,7 @@ describe('a heartbeat', () => {
   })
 
   it.each(['{', '[]', '"ok"', '{"status":"fine"}', '{"reasons":"x"}', '{"reasons":[1]}', 'done', 'status=OK'])(
-    'is a sign of life with %s, too',
+    'a heartbeat with %s still counts as a sign of life',
     async (body) => {
       const answer = await post('/heartbeats/home', body)
       expect([answer.status, await answer.text()]).toEqual([200, expect.stringContaining('not understood')])
@@ -298,14 +301,14 @@ describe('a heartbeat', () => {
   )
 
   it.each(['{"status":"Ill","reasons":"x"}', 'status=failed&reasons=x', '{"status": "ill", "reas'])(
-    'says that its sender is ill by %s',
+    'a heartbeat can report an unhealthy sender with %s',
     async (body) => {
       await post('/heartbeats/home', body)
       expect(alerting.beats).toMatchObject([['home', { well: false }]])
     },
   )
 
-  it('may have a token of its own', async () => {
+  it('a heartbeat may have its own token', async () => {
     gate = {
       maxBodyBytes: 1024,
       checkHeartbeat: (name, authorization, token) =>
@@ -318,16 +321,16 @@ describe('a heartbeat', () => {
     expect((await post('/hooks/generic', '{"title":"X"}', own)).status).toBe(404)
   })
 
-  it('that cannot be written is worth another try', async () => {
+  it('a heartbeat that cannot be stored gets a retryable error', async () => {
     alerting.commit = { ok: false, code: 'full', sentence: 'The disk is full.' }
     expect((await post('/heartbeats/home', '')).status).toBe(503)
   })
 })
 
-describe('the question of the other relay', () => {
+describe('the query of the other relay', () => {
   const RELAY = { authorization: `Bearer ${RELAY_TOKEN}` }
 
-  it('is answered for each key', async () => {
+  it('the relay hook returns a state for each key', async () => {
     alerting.keys = { a: 'delivered', b: 'held' }
     const answer = await post('/relay/states', '{"keys":["a","b","c"]}', RELAY)
     const body = await answer.json()
@@ -337,22 +340,22 @@ describe('the question of the other relay', () => {
     expect(alerting.counted).toEqual({ relay: { accepted: 2 } })
   })
 
-  it('needs the token of the relays, not that of the hooks', async () => {
+  it('the relay hook requires the relay token and not the hook token', async () => {
     expect((await post('/relay/states', '{"keys":[]}')).status).toBe(401)
     expect((await post('/relay/states?token=shared-by-both-relays', '{"keys":[]}', {})).status).toBe(401)
     expect((await post('/hooks/generic', '{"title":"X"}', RELAY)).status).toBe(401)
   })
 
   it.each(['', '{}', '{"keys":"a"}', '{"keys":[5]}', `{"keys":[${'"a",'.repeat(1000)}"a"]}`])(
-    'is refused as %s',
+    'the relay hook rejects the body %s',
     async (body) => {
       expect((await post('/relay/states', body, RELAY)).status).toBe(400)
     },
   )
 })
 
-describe('what is secret', () => {
-  it('is in no answer, whatever goes wrong', async () => {
+describe('secrets', () => {
+  it('no error response of a hook contains a secret', async () => {
     const texts: string[] = []
     for (const path of [
       '/hooks/alertmanager',
@@ -374,7 +377,7 @@ describe('what is secret', () => {
     expect(health + other).not.toContain(HOOK_TOKEN)
   })
 
-  it('is in no fault of ours that is logged', async () => {
+  it('no logged internal error of a hook contains a secret', async () => {
     alerting.accept = () => Promise.reject(new Error('a bug in the code'))
     const answer = await post('/hooks/alertmanager', payload(alert))
     expect(answer.status).toBe(500)

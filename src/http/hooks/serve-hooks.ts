@@ -13,11 +13,11 @@ import { relayHook } from './relay-hook.ts'
 
 export type HookParts = {
   readonly daemon: Daemon
-  /** Asked at each call, so that a reload takes effect. */
+  /** Returns the current gate. It is called for each request, so that a reload takes effect. */
   readonly gate: () => HookGate
   /** Called with an internal error that became a 500. */
   readonly onFault?: ((error: unknown) => void) | undefined
-  /** Called with a sentence for the log that says who was refused. */
+  /** Called with a log message that names a rejected client. */
   readonly onNotice?: ((sentence: string) => void) | undefined
 }
 
@@ -29,14 +29,14 @@ const HOOKS = new Map<string, Hook>([
   ['/hooks/generic', alertHook('generic', fromGeneric, { comesAgain: false })],
   ['/relay/states', relayHook],
 ])
-/** Nobody hands anything in by these. */
+/** These HTTP methods never carry a payload. */
 const QUESTIONS = ['HEAD', 'OPTIONS']
 const CHALLENGE = 'Bearer realm="proxmox-watchdog", Basic realm="proxmox-watchdog"'
 
 /**
- * Everything that others hand in, straight on Node's own server: a burst of an Alertmanager is thousands of posts a
- * second, and a web framework would take longer for each than the disk does. Nothing here is ever answered by a
- * redirect, and no body is read before its sender has shown that he may.
+ * Serves the hooks directly on Node's HTTP server. Alertmanager can send thousands of requests per second, and a web
+ * framework would spend more time on each than the disk does. Hooks never redirect, and no body is read before its
+ * sender is authenticated.
  */
 export function serveHooks(parts: HookParts): RawHandler {
   const refused = new RefusedCallers(parts.onNotice)
@@ -74,7 +74,7 @@ async function serve(
   if (reply !== undefined) sendReply(outgoing, reply)
 }
 
-/** Undefined where the caller went away. */
+/** Handles a hook request and returns its reply, or undefined if the client disconnected. */
 async function replyOf(
   { daemon, gate }: HookParts,
   hook: Hook,
@@ -118,7 +118,7 @@ function lookUp(
 ): { readonly hook: Hook | undefined; readonly call: HookCall } {
   const mark = url.indexOf('?')
   const whole = mark < 0 ? url : url.slice(0, mark)
-  // With a slash at its end it means the same: a redirect to the right form would lose the body.
+  // A trailing slash is ignored, because a redirect to the canonical path would lose the body.
   const path = whole.endsWith('/') ? whole.slice(0, -1) : whole
   const name = path.startsWith(HEARTBEATS) ? decoded(path.slice(HEARTBEATS.length)) : undefined
   const token = mark < 0 ? undefined : (new URLSearchParams(url.slice(mark + 1)).get('token') ?? undefined)
@@ -135,7 +135,7 @@ function lookUp(
   }
 }
 
-/** One part of a path; undefined where it is none. */
+/** Decodes one path segment. Returns undefined if it is empty, contains a slash or is malformed. */
 function decoded(part: string): string | undefined {
   if (part === '' || part.includes('/')) return undefined
   try {
@@ -146,12 +146,12 @@ function decoded(part: string): string | undefined {
 }
 
 const HOUR_MS = 3_600_000
-/** Anybody who reaches the port can be refused: the log must not fill with them. */
+/** Anyone who can reach the port can cause a rejection, so the number of log messages is limited. */
 const MAX_AN_HOUR = 50
 
 /**
- * Says in the log, once an hour for each, who calls a hook and is not let in. What was to be handed in is lost, and most
- * callers have nobody who reads what they are answered.
+ * Logs each rejected hook client once an hour. The rejected payload is lost, and most senders never show the response
+ * to a person.
  */
 class RefusedCallers {
   readonly #onNotice: ((sentence: string) => void) | undefined

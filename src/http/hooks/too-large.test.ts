@@ -29,7 +29,7 @@ const alerts = (count: number) =>
   Array.from({ length: count }, (_, index) => ({ labels: { alertname: 'NodeDown', host: `pve${index}` } }))
 
 describe('more alerts than fit', () => {
-  it('of Alertmanager are taken as far as they fit, and people learn who sent them and what to set', async () => {
+  it('an oversized Alertmanager payload is accepted in part, and a notice names the sender and the setting to change', async () => {
     const body = JSON.stringify({ receiver: 'watchdog', status: 'firing', alerts: alerts(5_000), version: '4' })
     const [status, text] = await post('/hooks/alertmanager', body, { 'user-agent': 'Alertmanager/0.28.0' })
     const taken = alerting.alerts.length - 1
@@ -44,11 +44,11 @@ describe('more alerts than fit', () => {
       expect(description).toContain(words)
     }
     await post('/hooks/alertmanager', body)
-    // The same notice again: an hour has not passed.
+    // The notice is the same, because less than an hour has passed.
     expect(ours()[1]).toMatchObject({ fingerprint: ours()[0]?.fingerprint, startsMs: ours()[0]?.startsMs })
   })
 
-  it.each(['/hooks/generic', '/hooks/alertmanager'])('of %s may be packed', async (path) => {
+  it.each(['/hooks/generic', '/hooks/alertmanager'])('an oversized payload for %s may be compressed', async (path) => {
     const body = gzipSync(JSON.stringify(path.endsWith('generic') ? alerts(5_000) : { alerts: alerts(5_000) }))
     expect(body.length).toBeLessThan(64 * 1024)
     expect((await post(path, body, { 'content-encoding': 'gzip' }))[0]).toBe(413)
@@ -56,14 +56,14 @@ describe('more alerts than fit', () => {
     expect(ours()).toHaveLength(1)
   })
 
-  it('in a long list that fits are all taken', async () => {
+  it('all alerts of a long list are accepted if the body fits', async () => {
     const [status, text] = await post('/hooks/generic', JSON.stringify([...Array(4_000)].map(() => ({ title: 'X' }))))
     expect([status, JSON.parse(text).accepted]).toEqual([200, 4_000])
   })
 })
 
-describe('one thing that is too large', () => {
-  it('of Proxmox loses the end of its log, and not its severity', async () => {
+describe('a single oversized item', () => {
+  it('an oversized Proxmox notification loses the end of its log but keeps its severity', async () => {
     const body = JSON.stringify({ title: 'Backup failed', message: 'vm 100\n'.repeat(50_000), severity: 'error' })
     expect(await post('/hooks/proxmox', body)).toEqual([200, expect.stringContaining('long texts were shortened')])
     expect(alerting.alerts).toMatchObject([
@@ -75,20 +75,20 @@ describe('one thing that is too large', () => {
     ])
   })
 
-  it('is a sign of life all the same', async () => {
+  it('an oversized heartbeat still counts as a sign of life', async () => {
     const body = JSON.stringify({ log: 'x'.repeat(100_000), status: 'ill', reasons: ['2 jobs failed'] })
     expect(await post('/heartbeats/home', body)).toEqual([200, expect.stringMatching(/100,\d{3} bytes.*65,536/)])
     expect(alerting.beats).toEqual([['home', { well: false, reasons: ['2 jobs failed'] }]])
   })
 
-  it('is refused as a question of the other relay, with its size', async () => {
+  it('an oversized relay query is rejected with its size', async () => {
     const headers = { authorization: `Bearer ${RELAY_TOKEN}` }
     const answer = await post('/relay/states', ' '.repeat(2 * 1024 * 1024), headers)
     expect(answer).toEqual([413, expect.stringMatching(/2,097,152 bytes.*1,048,576/)])
   })
 })
 
-it('what all alerts of a payload share does not multiply with them', () => {
+it('the stored size of payload-wide fields does not grow with the number of alerts', () => {
   const payload = { alerts: alerts(5_000), shared: 'x'.repeat(10_000) }
   const { incoming } = fromAlertmanager(payload, Date.UTC(2025, 2, 1))
   expect(JSON.stringify(incoming).length).toBeLessThan(10 * JSON.stringify(payload).length)

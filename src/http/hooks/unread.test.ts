@@ -20,11 +20,11 @@ afterEach(async () => {
 const BEARER = { authorization: `Bearer ${HOOK_TOKEN}` }
 const call = (path: string, body: string | undefined, init: RequestInit = {}) =>
   fetch(`${served.url}${path}`, { method: 'POST', headers: BEARER, ...init, ...(body === undefined ? {} : { body }) })
-/** What a template writes that does not escape. */
+/** Builds the body that a template without escaping would produce. */
 const careless = (message: string) => `{"title": "Backup failed", "message": "${message}", "severity": "error"}`
 
-describe('a call that cannot be read whole', () => {
-  it('is the alert that was meant where only line breaks are wrong, and the answer says so', async () => {
+describe('an unreadable hook request', () => {
+  it('a body with raw line breaks becomes the intended alert, and the response reports the repair', async () => {
     const answer = await call('/hooks/proxmox', careless('VMID  Name\n100   web\n'))
     expect(await answer.json()).toMatchObject({ accepted: 1, reasons: [expect.stringContaining('raw line breaks')] })
     expect(alerting.alerts).toMatchObject([
@@ -38,7 +38,7 @@ describe('a call that cannot be read whole', () => {
     ['/hooks/generic', 'title: Backup failed\nseverity: error'],
     ['/hooks/generic', '"Backup failed, severity=error"'],
     ['/hooks/alertmanager', `{"alerts": ["Backup failed severity: error"]}`],
-  ])('of %s reaches people as text: %s', async (path, body) => {
+  ])('an unreadable request to the %s hook is forwarded as text: %s', async (path, body) => {
     const answer = await call(path, body)
     expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining('forwarded as text')])
     expect(alerting.alerts).toMatchObject([
@@ -51,7 +51,7 @@ describe('a call that cannot be read whole', () => {
     ])
   })
 
-  it('shows nothing that is called a secret, nor the token, and no more than a page', async () => {
+  it('forwarded text has secrets and the token redacted, and is limited in length', async () => {
     const pair = Buffer.from(`am:${HOOK_TOKEN}`).toString('base64')
     const secrets = [
       `token is ${HOOK_TOKEN} ${pair}`,
@@ -70,7 +70,7 @@ describe('a call that cannot be read whole', () => {
     expect(alert?.annotations.description).toHaveLength(2000)
   })
 
-  it('that is empty, too large, or no POST reaches people all the same', async () => {
+  it('a hook request that is empty, too large or not a POST still raises a notice', async () => {
     expect((await call('/hooks/proxmox', '')).status).toBe(400)
     expect((await call('/hooks/proxmox', 'x'.repeat(200_000))).status).toBe(413)
     expect((await call('/hooks/proxmox', undefined, { method: 'GET' })).status).toBe(405)
@@ -82,7 +82,7 @@ describe('a call that cannot be read whole', () => {
     ])
   })
 
-  it('that breaks off on its way is reported where nobody sends it again', async () => {
+  it('a hook request that is cut off is reported if its sender does not retry', async () => {
     const body = careless('x')
     const head = (path: string) =>
       `POST ${path} HTTP/1.1\r\nhost: w\r\nauthorization: Bearer ${HOOK_TOKEN}\r\ncontent-length: 5000\r\n\r\n`
@@ -97,19 +97,19 @@ describe('a call that cannot be read whole', () => {
     expect(alerting.alerts).toMatchObject([{ source: 'proxmox', severity: 'critical' }])
   })
 
-  it('is reported once an hour where its sender tries again', async () => {
+  it('an unreadable request is reported once an hour if its sender retries', async () => {
     await call('/hooks/alertmanager', 'x')
     await call('/hooks/alertmanager', 'x')
     const [first, second] = alerting.alerts
     expect(first).toEqual(second)
   })
 
-  it('is worth another try where it cannot be written down', async () => {
+  it('an unreadable request that cannot be stored gets a retryable error', async () => {
     alerting.commit = { ok: false, code: 'full', sentence: 'The disk is full.' }
     expect((await call('/hooks/proxmox', 'x')).status).toBe(503)
   })
 
-  it.each(['POST', 'GET', 'PUT'])('by %s without the right token reaches nobody', async (method) => {
+  it.each(['POST', 'GET', 'PUT'])('a %s request without the right token raises no notice', async (method) => {
     const body = method === 'GET' ? undefined : 'Backup failed'
     for (const headers of [{}, { authorization: 'Bearer wrong' }]) {
       for (const path of ['/hooks/proxmox', '/hooks/generic', '/hooks/alertmanager']) {

@@ -10,7 +10,10 @@ const MAX_TITLE = 200
 const HOUR_MS = 3_600_000
 
 const SECRET = '(?:pass(?:word|wd|phrase)?|secret|token|api[-_]?key|private[-_]?key|credentials?|authorization|cookie)'
-/** What others call their secrets, with what follows: `"password": "..."`, `token=...`, `--password ...`. */
+/**
+ * Matches common names for secrets together with their values, such as `"password": "..."`, `token=...` or `--password
+ * ...`.
+ */
 const NAMED_SECRET = new RegExp(
   `(${SECRET}["']?\\s*[:=]\\s*|--?${SECRET}\\s+)` +
     `(?:"(?:[^"\\\\\\n]|\\\\.)*"?|'[^'\\n]*'?|(?:(?:bearer|basic)\\s+)?[^\\s"'&,;}]+)`,
@@ -19,7 +22,10 @@ const NAMED_SECRET = new RegExp(
 const KEY_BLOCK = /-----BEGIN [^-]*KEY-----[^-]*(?:-----END[^-]*-----)?/g
 const IN_ADDRESS = /(:\/\/[^\s/:@]*:)[^\s/@]+@/g
 
-/** A call that could not be read, or a part of it. `comesAgain`: its sender tries again, so once an hour is enough. */
+/**
+ * A request, or part of one, that could not be parsed. `comesAgain` is true if the sender retries, so one notice per
+ * hour is enough.
+ */
 export type Unread = {
   readonly hook: 'alertmanager' | 'proxmox' | 'generic'
   readonly why: string
@@ -28,8 +34,8 @@ export type Unread = {
 }
 
 /**
- * The alert that hands on as text what could not be understood: whoever sent it had the token, and may never send it
- * again. Without secrets: the caller's own, and whatever is called one.
+ * Returns an alert that forwards an unparsable payload as text, because its sender was authorized and may never send it
+ * again. The client's credentials and any value that is named like a secret are redacted.
  */
 export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookCall, nowMs: number): AlertUpdate {
   const clean = cleaned(text, call)
@@ -51,7 +57,7 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
   }
 }
 
-/** What begins at the same time is the same notice: it is reported once an hour. */
+/** Rounds a time down to the hour. Notices with the same start time are deduplicated, so this reports one per hour. */
 function hourOf(nowMs: number): number {
   return Math.floor(nowMs / HOUR_MS) * HOUR_MS || nowMs
 }
@@ -60,7 +66,7 @@ function cleaned(text: string, { authorization = '', token = '' }: HookCall): st
   const shown = authorization.replace(/^\w+ +/, '')
   const pair = /^basic /i.test(authorization) ? Buffer.from(shown, 'base64').toString('utf8') : ''
   const secrets = [shown, token, pair, pair.slice(pair.indexOf(':') + 1)].filter((secret) => secret !== '')
-  // So much of it that what is shown can be cut out of it, and no more than can be looked through at once.
+  // The prefix is long enough for the excerpt that is shown, and short enough to scan without blocking.
   return withoutSecrets(text.slice(0, 8 * MAX_TEXT), secrets)
     .replace(KEY_BLOCK, '***')
     .replace(NAMED_SECRET, '$1***')
@@ -70,14 +76,16 @@ function cleaned(text: string, { authorization = '', token = '' }: HookCall): st
     .trim()
 }
 
-/** What would have been its title, or its first words. */
+/** Extracts the title from an unparsable payload, or falls back to its first line of text. */
 function headline(text: string): string {
   const given = /["']?(?:title|subject|summary)["']?\s*[:=]\s*["']([^"\n]+)/i.exec(text)?.[1]
   const line = text.split('\n').find((one) => /\p{L}/u.test(one)) ?? ''
   return shortened((given ?? line).trim(), MAX_TITLE)
 }
 
-/** As loud as it says itself, but never less than a warning: nobody knows what was not read. */
+/**
+ * Extracts the severity from an unparsable payload. It is at least `warning`, because the unread part may be important.
+ */
 function severityIn(text: string): AlertSeverity {
   const word = /severity["']?\s*[:=]\s*["']?([A-Za-z]+)/i.exec(text)?.[1]
   const severity = severityOf(word)
@@ -92,12 +100,12 @@ const REMEDIES: Readonly<Record<Unread['hook'], string>> = {
   generic: 'Raise hooks.maxBodyBytes of the watchdog, or send fewer alerts at once.',
 }
 
-/** Whether something of it is lost, and not only the end of long texts. */
+/** Reports whether whole alerts were lost, as opposed to only the ends of long strings. */
 export function isLossy({ skipped = 1 }: Excess, accepted: number): boolean {
   return skipped > 0 || accepted === 0
 }
 
-/** How large it was, what was taken of it, and what was not. */
+/** Describes the size of an oversized body, and how much of it was accepted or dropped. */
 export function excessSentence(excess: Excess, accepted: number): string {
   const size = bodyTooLarge(excess.size, excess.maxBytes)
   if (accepted === 0) return `${size}: no alert could be read in what fits.`
@@ -108,8 +116,8 @@ export function excessSentence(excess: Excess, accepted: number): string {
 }
 
 /**
- * Notifies people of a body that was too large: whoever sent it may never send it again, and may have nobody who looks at
- * its answers. `comesAgain`: it is sent again and again, so once an hour is enough.
+ * Returns an alert about an oversized body, because the sender may never retry and its responses may go unread. If
+ * `comesAgain` is true, the sender keeps retrying, so one notice per hour is enough.
  */
 export function excessAlert(
   { hook, comesAgain }: Pick<Unread, 'hook' | 'comesAgain'>,

@@ -18,7 +18,7 @@ export function collectAlerts(status: AlertingStatus, now: At, put: Put): void {
   collectDrill(status, now, put)
   for (const heartbeat of status.heartbeatsOut) collectHeartbeatOut(heartbeat, put)
   for (const heartbeat of status.heartbeatsIn) collectHeartbeatIn(heartbeat, put)
-  // Each from 0, so that the first of its kind can be seen by `increase()`.
+  // Every series starts at 0, so that `increase()` sees the first request of each kind.
   for (const hook of HOOKS) {
     for (const result of HOOK_RESULTS) {
       put('proxmox_watchdog_hook_requests_total', { hook, result }, status.hooks[hook]?.[result] ?? 0)

@@ -17,7 +17,7 @@ async function scrape(views: ClusterViews, counted: FakeCluster['counted'] = [])
   return (await fetch(`${served.url}/metrics`)).text()
 }
 
-/** The samples of one metric by their labels without the cluster. */
+/** Returns the samples of one metric, keyed by their labels other than the cluster. */
 function samples(text: string, name: string): Record<string, number> {
   const lines = text.split('\n').filter((line) => line.startsWith(`${name}{`))
   return Object.fromEntries(
@@ -30,11 +30,12 @@ function samples(text: string, name: string): Record<string, number> {
 const of = (text: string, name: string) => samples(text, `proxmox_watchdog_cluster_${name}`)
 
 describe('metrics of a healthy cluster', () => {
-  it('show the margin', async () => {
+  it('the metrics of a healthy cluster show the quorum margin', async () => {
     const text = await scrape(healthyViews())
     const single = (name: string) => of(text, name)['']
     expect(single('quorate')).toBe(1)
-    // Three nodes and an LMS QDevice of two votes: 5 expected, 3 needed, and any two of the nodes may go.
+    // With three nodes and an LMS QDevice of two votes, 5 votes are expected and 3 are needed, so any two nodes may
+    // fail.
     expect(['votes_expected', 'votes_needed', 'votes_present', 'quorum_margin'].map(single)).toEqual([5, 3, 5, 2])
     expect(single('qdevice_up')).toBe(1)
     expect(single('views_agree')).toBe(1)
@@ -43,13 +44,13 @@ describe('metrics of a healthy cluster', () => {
     expect(of(text, 'losing_costs_quorum')).toEqual({ 'node="pve1"': 0, 'node="pve2"': 0, 'node="pve3"': 0 })
   })
 
-  it('show guests, storages, backups, replication and the nodes', async () => {
+  it('the metrics of a healthy cluster cover guests, storages, backups, replication and nodes', async () => {
     const text = await scrape(healthyViews())
     expect(of(text, 'guest_running')['guest="qemu/101",name="db1",node="pve2"']).toBe(1)
     expect(of(text, 'ha_service_state')['service="vm:100",node="pve1",state="error"']).toBe(1)
     expect(of(text, 'ha_service_state')['service="vm:100",node="pve1",state="started"']).toBe(0)
     expect(of(text, 'guest_backed_up')).toMatchObject({ 'guest="qemu/100"': 1, 'guest="qemu/102"': 0 })
-    // That of qemu/101 failed, and the others had none that is known.
+    // The backup of qemu/101 failed, and the other guests have no known backup.
     expect(of(text, 'backup_age_seconds')).toEqual({ 'guest="qemu/100"': 35_760 })
     expect(of(text, 'storage_active')['node="pve1",storage="local"']).toBe(1)
     expect(of(text, 'storage_used_ratio')['node="pve2",storage="local"']).toBeCloseTo(0.1356, 3)
@@ -62,7 +63,7 @@ describe('metrics of a healthy cluster', () => {
     expect(Object.keys(of(text, 'certificate_expiry_timestamp_seconds'))).toHaveLength(3)
   })
 
-  it('say which replication may fail: that of a node in maintenance, or that a person has in hand', async () => {
+  it('replication is marked as on hold if its node is in maintenance or under manual control', async () => {
     const healthy = healthyViews()
     const viewsWith = (maintenanceWanted: readonly string[]): ClusterViews => {
       const views = Object.values(healthy.views).map(({ replication, ha, ...view }): [string, NodeView] => {
@@ -93,7 +94,7 @@ describe('metrics of a healthy cluster', () => {
     served.daemon.current = before
   })
 
-  it('show what the calls cost', async () => {
+  it('the cluster metrics show the number, errors and duration of API calls', async () => {
     const stat = { endpoint: 'https://10.99.0.1:8006', section: 'status', calls: 9, bytes: 1, lastDurationMs: 52 }
     const text = await scrape(healthyViews(), [{ ...stat, errors: { timeout: 2 } }])
     const labels = 'endpoint="https://10.99.0.1:8006",section="status"'
@@ -104,7 +105,7 @@ describe('metrics of a healthy cluster', () => {
 })
 
 describe('metrics of a cluster in trouble', () => {
-  it('say which node is away, and nothing of what it is not known to do', async () => {
+  it('the cluster metrics show an offline node and omit its unknown values', async () => {
     const text = await scrape(nodeDownViews())
     expect(of(text, 'node_online')).toEqual({ 'node="pve1"': 1, 'node="pve2"': 1, 'node="pve3"': 0 })
     expect(Object.keys(of(text, 'losing_costs_quorum'))).toEqual(['node="pve1"', 'node="pve2"'])
@@ -113,14 +114,14 @@ describe('metrics of a cluster in trouble', () => {
     expect(of(text, 'views_agree')['']).toBe(1)
   })
 
-  it('say that the views differ where a node is cut off', async () => {
+  it('the cluster metrics show that views differ if a node is cut off', async () => {
     const text = await scrape(cutOffViews())
     expect(of(text, 'views_agree')['']).toBe(0)
     expect(of(text, 'quorate')['']).toBe(1)
     expect(of(text, 'node_online')['node="pve3"']).toBe(0)
   })
 
-  it('say 0 for quorum where every node that answers has lost it, and nothing that needs it', async () => {
+  it('quorate is 0 if every responding node has lost quorum, and metrics that need quorum are omitted', async () => {
     const { pve3 } = cutOffViews().views
     const text = await scrape({ ...cutOffViews(), views: { pve3: pve3! } })
     expect(of(text, 'quorate')['']).toBe(0)
@@ -129,7 +130,7 @@ describe('metrics of a cluster in trouble', () => {
     }
   })
 
-  it('go by how often the cluster is read', async () => {
+  it('the freshness of cluster metrics depends on the poll interval', async () => {
     const later = { ...served.daemon.clock, monoMs: served.daemon.clock.monoMs + 150_000 }
     const before = served.daemon.clock
     served.daemon.clock = later
@@ -143,7 +144,7 @@ describe('metrics of a cluster in trouble', () => {
     expect(text).toContain('proxmox_watchdog_cluster_quorate{cluster="slow"} 1')
   })
 
-  it('say nothing at all before the first answer', async () => {
+  it('there are no cluster metrics before the first response', async () => {
     const unreached = { 'https://10.99.0.1:8006': failure('unreachable', 'x') }
     expect(await scrape({ cluster: 'home', views: {}, unreached })).not.toMatch(/^proxmox_watchdog_cluster_/m)
   })

@@ -11,13 +11,16 @@ import { updatesPending, viewsAgree } from '../views/cluster.ts'
 import type { SeenCluster } from '../views/cluster-models.ts'
 import { asNumber, type Put } from './table.ts'
 
-/** As the HA manager calls them (PVE::HA::Manager); another one that holds is shown besides. */
+/**
+ * The service states of the HA manager (PVE::HA::Manager). If a service is in another state, that one is exported as
+ * well.
+ */
 const SERVICE_STATES = [
   ...['started', 'stopped', 'request_stop', 'request_start', 'request_start_balance', 'fence', 'recovery'],
   ...['migrate', 'relocate', 'freeze', 'error', 'ignored', 'queued', 'deleting'],
 ]
 
-/** Nothing that was not read is shown. */
+/** Collects the metrics of one cluster. Values that could not be read are omitted. */
 export function collectCluster({ watch, model }: SeenCluster, state: State, put: Put): void {
   collectQuorum(model, put)
   for (const node of model.nodes) collectNode(node, model, put)
@@ -61,7 +64,7 @@ function collectNode(node: NodeModel, { cluster }: ClusterModel, put: Put): void
     if (node.rebootRequired !== undefined) put('node_reboot_required', labels, asNumber(node.rebootRequired))
   }
   if (node.clockOffsetS !== undefined) put('proxmox_watchdog_cluster_time_skew_seconds', labels, node.clockOffsetS)
-  // A certificate ends also while it cannot be read.
+  // The last known expiry is exported even if it is stale, because the certificate expires regardless.
   for (const { file, notAfterS } of node.certificates?.value ?? []) {
     put('proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds', { ...labels, file }, notAfterS)
   }
@@ -85,7 +88,7 @@ function collectGuests({ cluster, guests, backups, at }: ClusterModel, put: Put)
     if (running !== undefined && !template) {
       put('proxmox_watchdog_cluster_guest_running', { ...labels, name, node }, asNumber(running))
     }
-    // Where somebody disabled the job, rules on its age would alarm for ever.
+    // The age is omitted for a disabled job, because alert rules on it would fire forever.
     if (lastGoodBackupS !== undefined && backupJob !== 'disabled') {
       put('proxmox_watchdog_cluster_backup_age_seconds', labels, Math.max(0, at.wallMs / 1000 - lastGoodBackupS))
     }
@@ -114,13 +117,13 @@ function collectReplication(model: ClusterModel, inHands: readonly string[], put
   const { cluster, replication, at } = model
   for (const job of replication) {
     const { id, fresh, failures, lastSyncS, idle } = job
-    // Rules on them would alarm for ever.
+    // Idle jobs are omitted, because alert rules on them would fire forever.
     if (idle !== undefined) continue
     const labels = { cluster, job: id }
     const isOnHold = whyNotReplicated(job, model, inHands) !== undefined
     put('proxmox_watchdog_cluster_replication_on_hold', labels, asNumber(isOnHold))
     if (fresh) put('proxmox_watchdog_cluster_replication_failures', labels, failures)
-    // Its age grows whether it can be read or not.
+    // The age keeps growing even while the job cannot be read.
     if (lastSyncS > 0) {
       put('proxmox_watchdog_cluster_replication_age_seconds', labels, Math.max(0, at.wallMs / 1000 - lastSyncS))
     }
@@ -136,7 +139,10 @@ function collectCalls({ endpoint, section, calls, errors, lastDurationMs }: Call
   put('proxmox_watchdog_cluster_api_call_duration_seconds', labels, lastDurationMs / 1000)
 }
 
-/** What is found in journals and by asking, and is in no view of a cluster: as long as its alert holds. */
+/**
+ * Maps node alerts to the metrics that mirror them. These conditions come from journals and direct checks, so no
+ * cluster view has them.
+ */
 const SIGNS = {
   PveGuestNotStarted: 'proxmox_watchdog_node_guests_not_started',
   PveFenceCountdown: 'proxmox_watchdog_node_fence_countdown',

@@ -26,11 +26,11 @@ const unresponsive = (state: State): State => {
 }
 
 describe('metrics of UPSes', () => {
-  it('are none where no UPS is configured', () => {
+  it('there are no UPS metrics if no UPS is configured', () => {
     expect(samples(calm())).toEqual({})
   })
 
-  it('show what a UPS runs on, and what its battery is for', () => {
+  it('the UPS metrics show the power source and the battery budget', () => {
     expect(samples(onBattery(calm()))).toMatchObject({
       'ups_heard{ups="rack"}': 1,
       'ups_heard_age_seconds{ups="rack"}': 1,
@@ -45,7 +45,7 @@ describe('metrics of UPSes', () => {
     })
   })
 
-  it('show where the plan stands', () => {
+  it('the UPS metrics show the progress of the plan', () => {
     const found = samples(onBattery(calm()))
     expect(found).toMatchObject({
       'power_failure{phase="on-battery"}': 1,
@@ -63,7 +63,7 @@ describe('metrics of UPSes', () => {
     expect(samples(state)).toMatchObject({ 'power_failure_host_not_back{host="pve2",cluster="home"}': 1 })
   })
 
-  it('guess nothing: last heard on battery is on battery, last heard on mains is nobody knows', () => {
+  it('a UPS that stops responding stays on battery if it was on battery, and becomes unknown if it was on mains', () => {
     const state = onBattery(calm())
     expect(samples(unresponsive(state))).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'ups_on_battery{ups="rack"}': 1 })
     const { rack } = state.upsUnits
@@ -76,7 +76,7 @@ describe('metrics of UPSes', () => {
     expect(found['ups_heard{ups="rack"}']).toBe(0)
   })
 
-  it('are there before the first word', () => {
+  it('the UPS metrics exist before the first reading', () => {
     const { upsNow: _, upsUnits: __, powerOutages: ___, ...state } = onBattery(calm())
     const fresh = samples({ ...state, upsNow: {}, upsUnits: {}, powerOutages: {} })
     expect(fresh).toMatchObject({ 'ups_heard{ups="rack"}': 0, 'power_failure{phase="on-battery"}': 0 })
@@ -84,7 +84,7 @@ describe('metrics of UPSes', () => {
   })
 })
 
-describe('what UPSes report, as nut_exporter names it', () => {
+describe('the metrics of nut_exporter', () => {
   const variables: Record<string, string> = {
     'battery.charge': '70',
     'battery.charge.low': '20',
@@ -105,7 +105,7 @@ describe('what UPSes report, as nut_exporter names it', () => {
       .split('\n')
       .filter((line) => line !== '' && !line.startsWith('#'))
 
-  it('has each number, each flag, and the device', () => {
+  it('the nut_exporter metrics include each numeric variable, each flag and the device', () => {
     const found = lines(onBattery(calm()))
     expect(found).toContain('network_ups_tools_battery_charge{ups="rack"} 70')
     expect(found).toContain('network_ups_tools_input_voltage{ups="rack"} 230.4')
@@ -117,7 +117,7 @@ describe('what UPSes report, as nut_exporter names it', () => {
     )
   })
 
-  it('shows nobody a serial number, and no sample twice', () => {
+  it('the nut_exporter metrics contain no serial number and no duplicate sample', () => {
     const found = lines(onBattery(calm()))
     expect(found.join('\n')).not.toContain('12345678')
     expect(found.join('\n')).not.toMatch(/productid|strange|beeper/)
@@ -125,7 +125,7 @@ describe('what UPSes report, as nut_exporter names it', () => {
     expect(new Set(names).size).toBe(names.length)
   })
 
-  it('leaves out a UPS that is not responding, and is empty without one', () => {
+  it('the nut_exporter metrics omit a UPS that is not responding, and are empty without a UPS', () => {
     expect(nutText(unresponsive(onBattery(calm())), NOON, control)).toBe('')
     expect(nutText(calm(), NOON, control)).toBe('')
     expect(nutText(onBattery(calm()), NOON, undefined)).toBe('')

@@ -82,17 +82,17 @@ function collectHost(state: State, live: PowerOutage | undefined, host: string, 
 }
 
 const PREFIX = 'network_ups_tools_'
-/** Those that nut_exporter shows as 0 where they do not hold. */
+/** The status flags that nut_exporter reports as 0 when they are not set. */
 const FLAGS = 'OL OB LB HB RB CHRG DISCHRG BYPASS CAL OFF OVER TRIM BOOST FSD SD'.split(' ')
-/** Of `device_info`. A serial number and a hardware address are nobody's business: they stay empty. */
+/** The labels of `device_info`. The serial number and the MAC address are left empty for privacy. */
 const DEVICE = ['model', 'mfr', 'serial', 'type', 'description', 'contact', 'location', 'part', 'macaddr'] as const
 const PRIVATE: readonly string[] = ['serial', 'macaddr']
-/** Not a number that says anything, even where it looks like one. */
+/** Matches variables that are identifiers rather than measurements, even if their values look like numbers. */
 const NO_NUMBER = /\.(?:serial|id|macaddr|firmware|date|part|productid|vendorid)(?:\.|$)/
 
 /**
- * What each UPS reports under the names and labels of nut_exporter (DRuggeri), so that its dashboards work: each variable
- * of NUT that is a number, `ups_status` by flag, and `device_info`. A UPS that is not responding is left out.
+ * Renders UPS readings under the names and labels of DRuggeri's nut_exporter, so that its dashboards work. It writes
+ * each numeric NUT variable, `ups_status` by flag, and `device_info`. A UPS that is not responding is omitted.
  */
 export function nutText(state: State, now: At, control: UpsControl | undefined): string {
   if (control === undefined) return ''
@@ -121,7 +121,7 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
     for (const [name, text] of Object.entries(variables)) {
       const value = NO_NUMBER.test(name) || text.trim() === '' ? Number.NaN : Number(text)
       const safe = name.replaceAll(/[.-]/g, '_')
-      // A sample that is there twice would fail the whole scrape.
+      // A duplicate sample would fail the whole scrape.
       if (!Number.isFinite(value) || !/^\w+$/.test(safe) || seen.has(safe)) continue
       seen.add(safe)
       put(safe, `Variable ${name} of NUT.`, { ups: unit.name }, value)

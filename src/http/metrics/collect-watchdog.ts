@@ -49,7 +49,7 @@ function collectInstances(
   }
 }
 
-/** Counts events from now on: the only numbers that the metrics keep themselves. */
+/** Counts events from the time it is created. These counters are the only state that the metrics keep. */
 export class EventCounters {
   readonly #events = new Map<string, number>()
   readonly #cycles = new Map<string, number>()
@@ -73,7 +73,7 @@ export class EventCounters {
     }
   }
 
-  /** Every host and every code starts at 0, so that the first increase can be seen by `increase()`. */
+  /** Every host and every code starts at 0, so that `increase()` sees the first event. */
   collect(state: State, put: Put): void {
     for (const [code, [severity]] of Object.entries(EVENT_CODES)) {
       put('proxmox_watchdog_events_total', { code, severity }, this.#events.get(code) ?? 0)

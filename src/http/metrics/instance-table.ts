@@ -1,6 +1,6 @@
 const vantage = ['vantage', 'host'] as const
 
-/** Without samples on an instance that runs alone. */
+/** The metrics about redundant instances. They have no samples if the instance runs alone. */
 export const INSTANCE_METRICS = {
   proxmox_watchdog_pair_leader: {
     type: 'gauge',

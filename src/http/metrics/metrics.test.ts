@@ -25,7 +25,7 @@ async function scrape(): Promise<string> {
   return answer.text()
 }
 
-/** The sample lines of one metric, without its prefix. */
+/** Returns the sample lines of one metric, without the common prefix. */
 function lines(text: string, name: string): string[] {
   return text
     .split('\n')
@@ -58,7 +58,7 @@ function signs() {
   )
 }
 
-/** A situation in which every metric has something to say. */
+/** Sets up a situation in which every metric has at least one sample. */
 function everything() {
   Object.assign(served.daemon, { pair: following(served.daemon.now(), { transactionMs: 4 }) })
   const images = [{ image: 'nas.lan/app:1', places: [], state: 'exists' }]
@@ -115,7 +115,7 @@ function everything() {
 }
 
 describe('metrics', () => {
-  it('say how each host is', async () => {
+  it('the metrics show the state of each host', async () => {
     served.daemon.current = cycling()
     const text = await scrape()
     expect(lines(text, 'host_up')).toEqual([
@@ -146,7 +146,7 @@ describe('metrics', () => {
     expect(text).toContain('proxmox_watchdog_mode_info{mode="act"} 1')
   })
 
-  it('count events, from 0', async () => {
+  it('event counters start at 0 and count events', async () => {
     served.daemon.current = calm()
     expect(lines(await scrape(), 'host_power_cycles_total')[0]).toBe(
       'host_power_cycles_total{host="pve1",cluster="home"} 0',
@@ -164,19 +164,19 @@ describe('metrics', () => {
     expect(text).toContain('proxmox_watchdog_events_total{code="refused",severity="info"} 2')
   })
 
-  it('leave nothing behind of a host that is gone', async () => {
+  it('a removed host leaves no series behind', async () => {
     served.daemon.current = calm({ policy: { ...POLICY, hosts: POLICY.hosts.slice(1) } })
     expect(await scrape()).not.toContain('host="pve1"')
   })
 
-  it('show a forced dry-run, whatever is configured', async () => {
+  it('the mode metric shows a forced dry-run regardless of the configured mode', async () => {
     served.daemon.current = calm({
       meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } },
     })
     expect(await scrape()).toContain('proxmox_watchdog_mode_info{mode="dry-run"} 1')
   })
 
-  it('silence a host that is off because somebody wants it so', async () => {
+  it('a host that was turned off on purpose is marked as hands-off', async () => {
     const requests = {
       c: { ...(cycling().claims['claim-3'] as NonNullable<ReturnType<typeof cycling>['claims'][string]>), id: 'c' },
     }
@@ -186,13 +186,13 @@ describe('metrics', () => {
     expect(lines(await scrape(), 'host_hands_off')[1]).toBe('host_hands_off{host="pve2",cluster="home"} 0')
   })
 
-  it('give two scrapers at once the same whole text', async () => {
+  it('two concurrent scrapes get the same complete text', async () => {
     served.daemon.current = cycling()
     const texts = await Promise.all(Array.from({ length: 8 }, scrape))
     for (const text of texts) expect(lines(text, 'host_up')).toHaveLength(5)
   })
 
-  it('say what is found in the journals of nodes, as long as it holds', async () => {
+  it('conditions found in node journals are exported for as long as they last', async () => {
     const state = served.daemon.current
     served.daemon.current = { ...state, alerts: signs() }
     const text = await scrape()
@@ -204,7 +204,7 @@ describe('metrics', () => {
     ])
   })
 
-  it('say how alerts are delivered', async () => {
+  it('the metrics show the delivery of alerts', async () => {
     alerting()
     const text = await scrape()
     expect(lines(text, 'alerts_firing')).toEqual([
@@ -231,7 +231,7 @@ describe('metrics', () => {
     expect(text).toContain('hook_requests_total{hook="generic",result="too-large"} 0')
   })
 
-  it('say when the way of alerts was last proved', async () => {
+  it('the metrics show when the last drill ran and succeeded', async () => {
     const started = ago(6 * 60 * MINUTE).wallMs / 1000
     alerting()
     const failed = await scrape()
@@ -246,7 +246,7 @@ describe('metrics', () => {
     expect(await scrape()).not.toMatch(/^proxmox_watchdog_drill/m)
   })
 
-  it('say how heartbeats go in and out', async () => {
+  it('the metrics show incoming and outgoing heartbeats', async () => {
     alerting()
     const text = await scrape()
     expect(lines(text, 'heartbeat_out_up')).toEqual([
@@ -262,18 +262,18 @@ describe('metrics', () => {
     expect(lines(text, 'heartbeat_in_last_timestamp_seconds')).toHaveLength(2)
   })
 
-  it('say nothing of alerts where there is no alert path', async () => {
+  it('there are no alert metrics if alerting is not running', async () => {
     served.daemon.alerting = undefined
     expect(await scrape()).not.toMatch(/^proxmox_watchdog_(?:alert|channel|hook|heartbeat|drill)/m)
   })
 
-  it('all have something to say in a full situation', async () => {
+  it('every metric has a sample in a complete situation', async () => {
     everything()
     const text = await scrape()
     expect(Object.keys(METRICS).filter((name) => !new RegExp(`^${name}[{ ]`, 'm').test(text))).toEqual([])
   })
 
-  it('take little time with a thousand hosts', async () => {
+  it('a scrape of a thousand hosts is fast', async () => {
     const hosts = Array.from({ length: 1000 }, (_, index) => ({ ...POLICY.hosts[0]!, name: `node${index}` }))
     served.daemon.current = calm({ policy: { ...POLICY, hosts } })
     const text = await scrape()
@@ -285,7 +285,7 @@ const missing = missingPeers('promtool')
 if (missing !== undefined) console.warn(`skipped: promtool check metrics, because ${missing}`)
 
 describe.skipIf(missing !== undefined)('promtool check metrics', () => {
-  it('finds nothing to say', async () => {
+  it('promtool finds no problem in the metrics', async () => {
     const promtool = peer('promtool')
     everything()
     const checked = await runChild({

@@ -13,7 +13,7 @@ import { METRICS, type Metric, type Put } from './table.ts'
 
 export type Metrics = {
   readonly contentType: string
-  /** The text of one scrape. */
+  /** Returns the text of one scrape. */
   scrape(): Promise<string>
   close(): void
 }
@@ -31,7 +31,7 @@ export function createMetrics(daemon: Daemon): Metrics {
   }
 }
 
-/** Everything is read afresh from one state, so a host that is gone leaves no series behind. */
+/** Renders all metrics from one snapshot of the state, so a removed host leaves no series behind. */
 function textOf(daemon: Daemon, counters: EventCounters): string {
   const families = new Families()
   const { put } = families
@@ -54,12 +54,12 @@ function textOf(daemon: Daemon, counters: EventCounters): string {
 }
 
 /**
- * The text of one scrape, written straight: a registry would make, look up and take apart an object for each of the many
- * thousand series of a large site, at each scrape.
+ * Collects the samples of one scrape directly as text. A registry would create and look up an object for each of the
+ * many thousand series of a large site at every scrape.
  */
 class Families {
   readonly #samples = new Map<string, MetricText>()
-  /** Several samples of one thing come one after another. */
+  /** Caches the most recent label text, because consecutive samples often share their labels. */
   #last: { readonly labels: object; readonly text: string } | undefined
 
   readonly put: Put = (name, labels, value) => {
@@ -72,7 +72,10 @@ class Families {
     samples.sample(name, this.#last.text, value)
   }
 
-  /** In the order of the table; families without samples, too, so that whoever looks knows what there is. */
+  /**
+   * Renders the families in table order. Families without samples are included, so that a reader can see which metrics
+   * exist.
+   */
   toString(): string {
     const text = new MetricText()
     for (const [name, { type, help, formerly }] of Object.entries<Metric>(METRICS)) {

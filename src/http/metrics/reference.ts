@@ -1,6 +1,6 @@
 import { METRICS, type Metric } from './table.ts'
 
-/** docs/metrics.md, wholly. */
+/** Returns the full text of docs/metrics.md. */
 export function renderMetricsReference(): string {
   const rows = Object.entries<Metric>(METRICS).map(([name, { type, help, labels, formerly }]) => {
     const former = formerly === undefined ? '' : ` Also served under its former name, \`${formerly}\`.`

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { spared } from './spared.ts'
 
-/** How many texts are made for a hundred who ask within a second, where one takes `ms`. */
+/** Returns how many renders a hundred requests within one second cause, if each render takes `ms`. */
 function madeWith(ms: number): number {
   let nowMs = 0
   let made = 0
@@ -18,6 +18,6 @@ function madeWith(ms: number): number {
   return made
 }
 
-it('a text that takes long to make is made for many at once, and a quick one for each', () => {
+it('a slow render is shared between requests, and a fast one is repeated for each', () => {
   expect([madeWith(1), madeWith(19), madeWith(50), madeWith(500)]).toEqual([100, 100, 4, 1])
 })

@@ -1,13 +1,13 @@
-/** A quicker one is made afresh for everybody. */
+/** A text that renders faster than this is not cached. */
 const NOTICEABLE_MS = 20
-/** So many times as long as it took to make, a text is given again. */
+/** A text is cached for this many times as long as it took to render. */
 const TIMES = 4
-/** Whatever held the process up while it was made. */
+/** The cache time is capped, because the process may have been suspended while it was rendering. */
 const MAX_MS = 5_000
 
 /**
- * What is made on the thread that watches must not take all of it, however many ask: on a large site, whoever asks soon
- * after another gets the same text, so that at most a fifth of the time goes into making it.
+ * Caches the result of a slow `make`, so that frequent scrapes cannot starve the probe loop on the same thread. At most
+ * a fifth of the time is spent rendering.
  */
 export function spared(make: () => string, nowMs: () => number): () => string {
   let kept: string | undefined
@@ -23,7 +23,7 @@ export function spared(make: () => string, nowMs: () => number): () => string {
     const forMs = Math.min(MAX_MS, TIMES * tookMs)
     kept = text
     untilMs = endedMs + forMs
-    // It may be many megabytes.
+    // Release the text when it expires, because it may be many megabytes.
     setTimeout(() => {
       if (kept === text) kept = undefined
     }, forMs).unref()

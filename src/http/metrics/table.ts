@@ -1,12 +1,15 @@
 import { INSTANCE_METRICS } from './instance-table.ts'
 
-/** One row of the table. */
+/** The definition of one metric. */
 export type Metric = {
   readonly type: 'gauge' | 'counter'
-  /** One sentence, as Prometheus shows it. */
+  /** The one-sentence description that Prometheus shows. */
   readonly help: string
   readonly labels: readonly string[]
-  /** The name that it was released under. Its series are written under both names: not for metrics by host. */
+  /**
+   * The name under which the metric was released. Its series are written under both names, so avoid this for per-host
+   * metrics.
+   */
   readonly formerly?: string
 }
 
@@ -17,7 +20,7 @@ const guest = ['cluster', 'guest'] as const
 const job = ['cluster', 'job'] as const
 const call = ['cluster', 'endpoint', 'section'] as const
 
-/** What is seen of Proxmox clusters. Whatever could not be read, or not lately, is missing. */
+/** The metrics of Proxmox clusters. A value is missing if it could not be read recently. */
 const CLUSTER_METRICS = {
   proxmox_watchdog_cluster_quorate: {
     type: 'gauge',
@@ -152,7 +155,7 @@ const CLUSTER_METRICS = {
 const ups = ['ups'] as const
 const host = ['host', 'cluster'] as const
 
-/** What is known of UPSes and of the plan for power failures. Missing where no UPS is configured. */
+/** The metrics of UPSes and of the power failure plan. They are missing if no UPS is configured. */
 const UPS_METRICS = {
   proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS responded recently.', labels: ups },
   proxmox_watchdog_ups_heard_age_seconds: {
@@ -244,8 +247,8 @@ const messenger = ['channel', 'type'] as const
 const none = [] as const
 
 /**
- * Every metric that there is. Counters count since the process started; everything else is read from the state at each
- * scrape. The names and labels are promises: dashboards and alert rules are written against them.
+ * All metrics. Counters start at 0 with the process, and everything else is read from the state at each scrape. Names
+ * and labels are stable, because dashboards and alert rules depend on them.
  */
 export const METRICS = {
   proxmox_watchdog_host_up: {
@@ -603,7 +606,7 @@ export const METRICS = {
 type MetricName = keyof typeof METRICS
 type LabelsOf<Name extends MetricName> = Readonly<Record<(typeof METRICS)[Name]['labels'][number], string>>
 
-/** Takes one sample of one metric; the labels are checked against the table by the compiler. */
+/** Records one sample of a metric. The compiler checks the labels against the table. */
 export type Put = <Name extends MetricName>(name: Name, labels: LabelsOf<Name>, value: number) => void
 
 export const asNumber = (yes: boolean): number => (yes ? 1 : 0)

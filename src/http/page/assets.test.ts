@@ -23,7 +23,7 @@ test('a clone serves every file that the page and its manifest name, by relative
   for (const path of [...named, ...icons.map(({ src }) => src)]) expect((await get(`/${path}`)).status, path).toBe(200)
 })
 
-test('a file with a hash in its name is cached for good, and the page itself is checked at each visit', async () => {
+test('a file with a hash in its name is cached forever, and the page itself is revalidated at each visit', async () => {
   const script = [...files.keys()].find((path) => path.endsWith('.js'))
   expect((await get(`/${script}`)).headers.get('cache-control')).toContain('immutable')
   const { headers } = await get('/')
@@ -48,7 +48,7 @@ test.each(['/assets/main-of-last-year.js', '/assets/..%2f..%2fpackage.json', '/m
   async (path) => expect((await get(path)).status).toBe(404),
 )
 
-test('the page is loaded at the first request, once for all who wait, and again only after a failure', async () => {
+test('the page is loaded once at the first request, and is loaded again only after a failure', async () => {
   const load = vi.fn(async () => files).mockRejectedValueOnce(new Error('out of memory'))
   const app = serving(load)
   expect(load).not.toHaveBeenCalled()

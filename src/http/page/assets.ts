@@ -1,7 +1,10 @@
 import type { Context, Hono } from 'hono'
 import type { PageFiles } from './files.ts'
 
-/** Nothing inline, nothing from elsewhere, no string that becomes markup, and no frame around the buttons. */
+/**
+ * The policy forbids inline code, resources from other origins, strings used as markup, and embedding the page in a
+ * frame.
+ */
 const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -15,11 +18,11 @@ const CONTENT_SECURITY_POLICY = [
   "require-trusted-types-for 'script'",
 ].join('; ')
 
-/** Each file in here has the hash of its content in its name. */
+/** Each file under this path has the hash of its content in its name. */
 const HASHED = '/assets/'
 const NAMED = ['/', '/manifest.webmanifest', '/icon.svg', '/icon-192.png', '/icon-512.png']
 
-/** Serves the page at `/`. Nothing is loaded before the first request; a load that fails is tried again at the next. */
+/** Serves the page at `/`. The files are loaded at the first request, and a failed load is retried at the next one. */
 export function addPageAssets(app: Hono, load: () => Promise<PageFiles> = loadFiles): void {
   let files: Promise<PageFiles> | undefined
   app.on('GET', [...NAMED, `${HASHED}:name`], async (context) => {
@@ -42,7 +45,7 @@ function answer(context: Context, files: PageFiles): Response | Promise<Response
   const headers = {
     'content-type': file.type,
     'cache-control': path.startsWith(HASHED) ? 'public, max-age=31536000, immutable' : 'no-cache',
-    // Weak, since it stands for the content in each of its encodings.
+    // The ETag is weak, because it covers the content in all of its encodings.
     etag: `W/"${file.hash}"`,
     vary: 'accept-encoding',
     'content-security-policy': CONTENT_SECURITY_POLICY,

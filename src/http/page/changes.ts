@@ -18,8 +18,8 @@ const TABLES: Record<keyof Tables, true> = {
 }
 
 /**
- * The newest overview, each part stamped with the version in which it last changed. That answers what a page lacks however
- * far behind it is, without a backlog.
+ * Holds the latest overview, with each part stamped with the version in which it last changed. This yields the changes
+ * for a client at any older version without keeping a backlog.
  */
 export class Changes {
   readonly #epoch = randomUUID().slice(0, 8)
@@ -49,7 +49,7 @@ export class Changes {
     }
   }
 
-  /** Everything, for a version that is not one of ours. */
+  /** Returns the changes since `version`, or the full overview if this process did not issue that version. */
   since(version: string | undefined): Omit<Update, 'now'> {
     if (version === this.version) return { version }
     const [epoch, count] = version?.split('-') ?? []

@@ -32,7 +32,7 @@ function site() {
   return { daemon, overview, onFault, feed, open }
 }
 
-test('a change reaches fifty pages within a second, made once, as the rows that differ', async () => {
+test('a change is computed once and reaches fifty pages within a second, as only the changed rows', async () => {
   const { daemon, overview, open } = site()
   const pages = Array.from({ length: 50 }, () => open())
   await pass(1)
@@ -42,7 +42,7 @@ test('a change reaches fifty pages within a second, made once, as the rows that 
   expect(overview).toHaveBeenCalledTimes(2)
 })
 
-test('a quiet stream carries the time alone, and nothing is done once the last page has closed', async () => {
+test('an idle stream sends only the time, and the feed stops when the last page closes', async () => {
   const { overview, open } = site()
   const { out, updates } = open()
   await pass(HEARTBEAT_MS)
@@ -54,7 +54,7 @@ test('a quiet stream carries the time alone, and nothing is done once the last p
   expect(vi.getTimerCount()).toBe(0)
 })
 
-test('nothing piles up for a reader that stalls, and it is dropped in the end', async () => {
+test('no data is buffered for a stalled client, and it is eventually disconnected', async () => {
   const { daemon, open } = site()
   const [stalled, healthy] = [open(true), open()]
   await pass(1)
@@ -66,7 +66,7 @@ test('nothing piles up for a reader that stalls, and it is dropped in the end', 
   expect([stalled.out.destroyed, healthy.out.destroyed]).toEqual([true, false])
 })
 
-test('an internal error ends the streams rather than leave them green, and the next one works', async () => {
+test('an internal error ends the streams instead of leaving them looking healthy, and a new stream works', async () => {
   const { overview, onFault, open } = site()
   const { out } = open()
   overview.mockRejectedValueOnce(new Error('broken'))

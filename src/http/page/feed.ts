@@ -4,10 +4,13 @@ import { eventFrame } from '../server-sent-events.ts'
 import { Changes } from './changes.ts'
 
 export const MAX_PAGE_STREAMS = 100
-/** A reader that takes nothing for so long is dropped. Until then nothing more is written to it. */
+/** A client that reads nothing for this long is disconnected. Nothing more is written to it while it is stalled. */
 export const MAX_STALL_MS = 30_000
 export const LOOK_EVERY_MS = 500
-/** After each look the rounds have the thread for this many times as long, however large the site. */
+/**
+ * After each refresh, the feed waits this many times as long as the refresh took, so that probe rounds get the thread
+ * on a site of any size.
+ */
 const REST_FACTOR = 4
 
 export type FeedParts = {
@@ -18,7 +21,7 @@ export type FeedParts = {
 
 type Reader = { readonly out: Writable; readonly mayRead: () => boolean; version?: string; sentMs: number }
 
-/** Keeps every open page up to date from one overview. While no page asks, it does nothing. */
+/** Keeps every open page up to date from one shared overview. It is idle while no page is open. */
 export class Feed {
   readonly #parts: FeedParts
   readonly #changes = new Changes()
@@ -40,7 +43,7 @@ export class Feed {
     return this.#update(version)
   }
 
-  /** Writes server-sent events to `out` until it closes, stalls, or may read no longer. */
+  /** Writes server-sent events to `out` until the client disconnects, stalls or loses read access. */
   follow(out: Writable, version: string | undefined, mayRead: () => boolean): void {
     const reader = { out, mayRead, version, sentMs: performance.now() - HEARTBEAT_MS }
     this.#readers.add(reader)
@@ -48,7 +51,7 @@ export class Feed {
     void this.#tick()
   }
 
-  /** Ends the streams that are open. */
+  /** Ends all open streams. */
   hangUp(): void {
     clearTimeout(this.#timer)
     for (const reader of this.#readers) this.#drop(reader)
@@ -77,7 +80,7 @@ export class Feed {
       await this.#refresh()
       this.#send()
     } catch (error) {
-      // Heartbeats would vouch for an overview that is no longer kept up.
+      // End the streams, because heartbeats would suggest that the overview is still current.
       this.#parts.onFault?.(error)
       return this.hangUp()
     }

@@ -13,10 +13,10 @@ export type PageFile = {
   readonly br?: Bytes
 }
 
-/** By path, without a leading slash. */
+/** The files of the page, keyed by their path without a leading slash. */
 export type PageFiles = ReadonlyMap<string, PageFile>
 
-/** What the bundler makes, by path: each file, and beside those that are text `PATH.gz` and `PATH.br`. */
+/** The output of the bundler, keyed by path. Each text file also has `PATH.gz` and `PATH.br` variants. */
 type Bundle = ReadonlyMap<string, Bytes>
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -31,7 +31,10 @@ const TYPES: Readonly<Record<string, string>> = {
 const BUNDLE_TIMEOUT_MS = 120_000
 const BUNDLE_OUTPUT_BYTES = 16 * 1024 * 1024
 
-/** A package carries the page beside its code; a clone bundles it now. Rejects if the installation is broken. */
+/**
+ * Loads the files of the page. A package ships them prebuilt, and a git clone bundles them now. Rejects if the
+ * installation is broken.
+ */
 export async function loadPageFiles(): Promise<PageFiles> {
   const isClone = import.meta.filename.endsWith('.ts')
   const bundle = await (isClone ? bundleFromSource() : readBuilt(join(import.meta.dirname, 'page')))
@@ -54,7 +57,10 @@ async function readBuilt(folder: string): Promise<Bundle> {
   return bundle
 }
 
-/** In a process of its own, which holds up no round and takes the bundler's memory with it. It writes no file. */
+/**
+ * Runs the bundler in a child process, so that it delays no probe round and its memory is freed afterwards. It writes
+ * no files.
+ */
 async function bundleFromSource(): Promise<Bundle> {
   const { end, stdout, stderr, timedOut } = await runChild({
     command: process.execPath,

@@ -5,7 +5,7 @@ import { planRisks } from '../../core/ups/risks.ts'
 import { answerApart } from '../../process/ask-apart.ts'
 import type { PlanQuestion } from './plan.ts'
 
-// The process that plan.ts starts: it answers one question, and is gone with all the memory that it took.
+// Computes one forecast. This runs in a child process that plan.ts starts, so its memory is freed when it exits.
 
 function planOf({ state, at }: PlanQuestion): PowerPlan {
   const { ups } = state.policy

@@ -10,10 +10,10 @@ import { byTone, nextOf } from './rows.ts'
 
 export type Headline = Sections['headline']
 
-/** The rest is in the tables below them. */
+/** The maximum number of problems listed under the headline. The tables further down show the rest. */
 const MAX_TROUBLES = 8
 
-/** Every sentence about the site that could be the headline, the most important first; never none. */
+/** Returns all candidates for the headline, with the most important first. The list is never empty. */
 export function siteHeadlines(
   status: Status,
   devices: readonly DeviceRow[],
@@ -23,7 +23,7 @@ export function siteHeadlines(
   const { health, hosts, troubles = [] } = status
   const toned = (tone: Tone, sentences: readonly string[]) => sentences.map((sentence) => ({ tone, sentence }))
   const site = troubles.map(({ severity, sentence }): Headline => ({ tone: severity, sentence }))
-  // Where a host is down or wedged, the first trouble is about that.
+  // If a host is down or wedged, the first problem in the list is about that host.
   const lost = mostUrgent(status)
   if (site[0] !== undefined && lost !== undefined) {
     site[0] = { ...site[0], host: lost.name, doing: doingAbout(lost, status, now) }
@@ -33,7 +33,7 @@ export function siteHeadlines(
   const stuck = status.operations.filter(({ barrier }) => barrier === 'stuck')
   const switching = lost === undefined ? status.operations : []
   const all: Headline[] = [
-    // These put everything below them in doubt.
+    // These come first, because they make all the information below unreliable.
     ...toned('critical', health.live ? [] : [`The watchdog is unhealthy. ${health.reasons.join(' ')}`]),
     ...toned('critical', isolation(status)),
     ...toned(
@@ -52,13 +52,13 @@ export function siteHeadlines(
       .filter(({ tone }) => tone === 'warning')
       .map(({ id, tone, sentence }) => ({ tone, sentence: `Power device ${id} is ${clause(sentence)}.` })),
   ]
-  // Before the first round everything is unknown, which is no trouble.
+  // Before the first round every host is unknown, which is not a problem.
   if (all.some(({ tone }) => health.ready || tone === 'critical')) return all
   if (power !== null) return toned(power.tone, [power.sentence])
   return toned(health.ready && hosts.length > 0 ? 'ok' : 'unknown', [healthySentence(hosts, health.ready)])
 }
 
-/** Of several, the one that is being switched. */
+/** Returns the most urgent host that is down or wedged, preferring one with a power operation in progress. */
 function mostUrgent({ hosts, operations }: Status): Host | undefined {
   const down = hosts.filter(({ verdict }) => verdict === 'down')
   const lost = down.length > 0 ? down : hosts.filter(({ verdict }) => verdict === 'wedged')
@@ -74,7 +74,10 @@ function aboutHosts(hosts: readonly Host[], what: string, status: Status, now: A
   return [{ tone: 'warning', sentence, host: first.name, doing }]
 }
 
-/** Waiting does not end these, so a person has to hear of them before one that passes by itself. */
+/**
+ * The guards that do not clear on their own. They are shown in preference to temporary ones, because they need a person
+ * to act.
+ */
 const LASTING_GUARDS = [
   'unmapped',
   'maintenance',
@@ -101,7 +104,10 @@ function doingAbout(host: Host, { operations, requests }: Status, now: At): Sent
   return { sentence: `No power cycle for now. ${hold.sentence}` }
 }
 
-/** Alerts have their own list, and lead only where they are worse than all that the watchdog sees itself. */
+/**
+ * Chooses the headline and the list of other problems. Alerts have their own list, so one becomes the headline only if
+ * it is worse than every problem that the watchdog observes itself.
+ */
 export function headlineOf(
   site: readonly Headline[],
   alerts: readonly AlertRow[],
@@ -118,7 +124,10 @@ export function headlineOf(
   return { headline, troubles }
 }
 
-/** The site itself says whether these hold. As alerts they resolve later, and would call a host down that is back. */
+/**
+ * The alerts that resolve later than the host state they describe. As a headline they would call a host down that is
+ * already back.
+ */
 const LAGGING_ALERTS = ['ProxmoxHostDown', 'ProxmoxHostWedged', 'ProxmoxPowerCycle']
 
 function alertHeadline({ name, severity, summary, acknowledgedBy }: AlertRow): Headline {
@@ -128,10 +137,10 @@ function alertHeadline({ name, severity, summary, acknowledgedBy }: AlertRow): H
   return { tone: severity === 'warning' ? 'warning' : 'critical', sentence: `${clause(summary)}.`, doing }
 }
 
-/** Critical where channels are configured and none of them works. */
+/** Lists the problems with delivering notifications. They are critical if all configured channels are failing. */
 export function undeliveredOf(brief: AlertingBrief): Remark[] {
   const tone = brief.channels > 0 && brief.failing.length >= brief.channels ? 'critical' : 'warning'
-  // The name of a server keeps its spelling.
+  // Only known first words are capitalized, so that a server name keeps its spelling.
   const capital = (words: string) =>
     words.replace(/^(?:nobody|channel|the) /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
   return deliveryTroubles(brief).map((words) => ({ tone, sentence: `${capital(words)}.` }))

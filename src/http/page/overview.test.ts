@@ -63,7 +63,7 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
     'unknown',
     'Nothing is known yet: the first round is in progress.',
   ],
-])('the headline for %s', async (_, situation, tone, sentence) => {
+])('the headline for %s has the right tone and text', async (_, situation, tone, sentence) => {
   expect((await look(situation)).headline).toMatchObject({ tone, sentence })
 })
 
@@ -76,7 +76,7 @@ test('a host in a power cycle comes first, and the headline says when it is turn
   expect(devices[0]?.outlets[1]).toMatchObject({ target: 'strip/1', state: 'off' })
 })
 
-test('of the guards that hold a dead host, the headline names one that waiting does not end', async () => {
+test('the headline for a dead host prefers a guard that does not clear on its own', async () => {
   const refusals = [
     { code: 'boot-grace', sentence: 'Booting.' },
     { code: 'paused', sentence: 'Paused.' },
@@ -86,7 +86,7 @@ test('of the guards that hold a dead host, the headline names one that waiting d
   )
 })
 
-test('hosts that a power failure has shut down are said to be in the care of its plan', async () => {
+test('the headline says that the power failure plan controls the hosts that it shut down', async () => {
   const site = night()
   site.world.mains(false)
   site.run(30 * 60)
@@ -95,7 +95,7 @@ test('hosts that a power failure has shut down are said to be in the care of its
   )
 })
 
-test('the mode is armed, paused or dry-run, and a pause comes with what ends it', async () => {
+test('the mode is armed, paused or dry-run, and a pause includes the action that ends it', async () => {
   const order = { order: 'pause', target: '*', by: 'web:admin', reason: 'cables' } as const
   const paused = decide(calm(), { kind: 'operator', order }, NOON).state
   expect((await look()).mode).toMatchObject({ state: 'armed', resumable: false })
@@ -106,7 +106,7 @@ test('the mode is armed, paused or dry-run, and a pause comes with what ends it'
   expect((await look({ current: { ...paused, policy: { ...POLICY, mode: 'dry-run' } } })).mode.state).toBe('dry-run')
 })
 
-test('a failing channel, no channel and a broken alert path are each reported', async () => {
+test('a failing channel, a missing channel and broken alerting are each reported', async () => {
   expect((await look({ alerting: troubled() })).undelivered[0]?.sentence).toMatch(/^Channel \S+ has been failing for/)
   expect((await look()).undelivered[0]?.sentence).toBe('Nobody is notified, since no channel is configured.')
   const alerting = new FakeAlerting()
@@ -132,7 +132,7 @@ test('a cluster shows its quorum margin, and its hosts name their nodes', async 
   expect(hurt.clusters[0]).toMatchObject({ tone: 'critical', quorum: { tone: 'warning' } })
 })
 
-test('of the guests that are stopped, only those that should run are listed', () => {
+test('only stopped guests that should be running are listed as down', () => {
   const model = judgeCluster(healthyViews(), NOON)
   const guests = model.guests.map((guest) => ({ ...guest, running: false, ha: undefined, onboot: guest.vmid === 100 }))
   expect(guestRows({ ...model, guests })).toMatchObject([{ id: 'home/qemu/100', node: 'pve1' }])
@@ -146,7 +146,7 @@ test('ages stay true when the wall clock is set, and rounds that have stopped ar
   expect((await look({ wrong: { lastRoundAt: ago(HOUR) } })).watchdog.stale).toBe(true)
 })
 
-test('time that passes changes no row, and an unchanged state is not gone through again at once', async () => {
+test('the passing of time changes no row, and an unchanged state is served from the cache', async () => {
   const daemon = new FakeDaemon()
   const overview = overviews(daemon)
   const first = await overview()

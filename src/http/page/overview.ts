@@ -20,13 +20,16 @@ import { powerFailureOf, upsSection } from './power-failure.ts'
 import { alertRows, byTone, clusterRow, deviceRows, guestRows, hostRows, momentOf } from './rows.ts'
 import { patchingSection, updatesSection } from './updates.ts'
 
-/** The newest; the others are counted. */
+/** The page lists at most this many of the newest alerts. The others are only counted. */
 export const MAX_PAGE_ALERTS = 200
-/** With the same state only time passes: ages within sentences, and what has gone stale, are right to this. */
+/**
+ * How long the site overview is reused while the state is unchanged. Ages in sentences and staleness are accurate to
+ * this interval.
+ */
 const SITE_GOOD_FOR_MS = 5_000
 const STALE_INTERVALS = 3
 
-/** Makes overviews. The part that grows with the site is made again only when something has changed there. */
+/** Returns a function that builds the overview. The part that grows with the site is cached until its inputs change. */
 export function overviews(daemon: Daemon): () => Promise<Overview> {
   let last:
     | { readonly sources: readonly unknown[]; readonly at: At; readonly site: ReturnType<typeof siteOf> }
@@ -75,7 +78,7 @@ function siteOf(daemon: Daemon, now: At) {
     ups: upsSection(state, now),
     updates: updatesSection(daemon, now),
     pair: pairSection(status),
-    // A power failure has its banner, and an update its card.
+    // These requests are omitted, because a power failure has its own banner and an update has its own card.
     requests: status.requests
       .filter(({ purpose }) => purpose !== 'ups' && purpose !== 'update')
       .flatMap((request) =>
@@ -93,7 +96,7 @@ function pairSection({ pair }: Status): Sections['pair'] {
   const url = pair.role === 'leader' ? undefined : pair.leader?.url
   return {
     instances: instanceLines(pair).map(({ isHealthy, sentence }) => ({ tone: isHealthy ? 'ok' : 'warning', sentence })),
-    // It comes from etcd, and becomes a link.
+    // The URL comes from etcd and becomes a link, so its scheme is checked.
     leaderUrl: url !== undefined && /^https?:\/\//.test(url) ? url : undefined,
   }
 }
@@ -138,7 +141,9 @@ const NO_ALERTING: AlertParts = {
   channels: [],
 }
 
-/** A broken alert path must not take the page with it: that is when the page is needed most. */
+/**
+ * Returns the alerting part of the overview. It never throws, because the page is needed most when alerting is broken.
+ */
 function alertingOf(daemon: Daemon, now: At): AlertParts {
   try {
     const { alerting } = daemon

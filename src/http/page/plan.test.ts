@@ -7,7 +7,7 @@ function open(closing = new AbortController().signal) {
   return { site, forecast: forecasts({ state: () => site.state, now: () => site.now() }, closing) }
 }
 
-test('those who ask together share one forecast, and a power failure gets a new one', async () => {
+test('concurrent requests share one forecast, and a power failure triggers a new one', async () => {
   const { site, forecast } = open()
   const [one, other] = await Promise.all([forecast(), forecast()])
   expect(one).toBe(other)
@@ -17,7 +17,7 @@ test('those who ask together share one forecast, and a power failure gets a new 
   expect(await forecast()).toMatchObject({ plan: { title: 'How the power failure continues' } })
 })
 
-test('a forecast is given up when it takes too long, or when the watchdog stops', async ({ onTestFinished }) => {
+test('a forecast is cancelled when it takes too long, or when the watchdog stops', async ({ onTestFinished }) => {
   expect(await open(AbortSignal.abort()).forecast()).toMatchObject({ ok: false })
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())

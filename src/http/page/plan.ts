@@ -14,7 +14,10 @@ export const MAX_FORECAST_MS = 60_000
 const MAX_HEAP_MIB = 256
 const GOOD_FOR_MS = 10_000
 
-/** Makes forecasts one at a time: all who ask meanwhile, or soon after about the same situation, share the answer. */
+/**
+ * Returns a function that computes one forecast at a time. Concurrent callers share the result, and so do later ones
+ * while it is still current.
+ */
 export function forecasts(daemon: Pick<Daemon, 'state' | 'now'>, closing: AbortSignal): () => Promise<Planned> {
   let last: { readonly state: State; readonly planned: Promise<Planned>; endedMs?: number } | undefined
   const isOutdated = (state: State) =>
@@ -33,7 +36,9 @@ export function forecasts(daemon: Pick<Daemon, 'state' | 'now'>, closing: AbortS
   }
 }
 
-/** A forecast plays hours of decisions, so it runs in a process of its own, where no round waits for it. */
+/**
+ * Computes a forecast in a child process. It simulates hours of decisions, which would otherwise delay probe rounds.
+ */
 async function forecastApart(question: PlanQuestion, signal: AbortSignal): Promise<Planned> {
   const asked = await askApart<PowerPlan>(PROGRAM, question, {
     timeoutMs: MAX_FORECAST_MS,

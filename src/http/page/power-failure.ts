@@ -32,18 +32,18 @@ export function powerFailureOf(state: State, now: At): Sections['powerFailure'] 
   const running = outage.stages.findLast(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
   const stage =
     running === undefined || outage.dryRun ? '' : ` Stage ${running.name} is in progress: ${stageWork(running.plan)}.`
-  // A forced shutdown runs on mains, and so does a stage that was committed before mains came back.
+  // The plan can also run on mains: after a forced shutdown, or if a stage was committed before mains came back.
   const what = anyOnBattery(state, now) ? 'Power failure: on battery.' : 'The plan for power failures is running.'
   return { tone: 'critical', sentence: `${what}${stage}${dry}`, since, next: nextStage(state, outage, now) ?? latest }
 }
 
-/** The stage that is due first, which need not be the first in the plan. */
+/** Describes the stage that is due first, which need not be the first one in the plan. */
 function nextStage(state: State, outage: PowerOutage, now: At): Sentence | undefined {
   const [next] = stagesAhead(state, outage, now).toSorted((one, other) => one.inMs - other.inMs)
   if (next === undefined) return undefined
   const { stage, inMs } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
   const sentence = `${outage.dryRun ? 'Next would be' : 'Next is'} stage ${stage.name}${postponed}: ${stageWork(stage.plan)}.`
-  // One that is due already waits for the stage before it, for as long as that takes.
+  // An overdue stage has no countdown, because it waits for the previous stage to finish.
   return { sentence, due: inMs > 0 && Number.isFinite(inMs) ? Math.round(now.wallMs + inMs) : undefined }
 }

@@ -21,7 +21,10 @@ import { hostOf, type Look, lookAt } from '../views/hosts.ts'
 import { maybe } from '../views/moments.ts'
 import { requestOf } from '../views/power.ts'
 
-/** A preview without its call. `facts`: what the basis is made of; free of ages and readings, which change all the time. */
+/**
+ * A preview without its request. `facts` is hashed into the basis, so it must not contain ages or readings, which
+ * change constantly.
+ */
 export type Foreseen = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
   readonly against?: readonly string[]
   readonly facts?: unknown
@@ -29,7 +32,10 @@ export type Foreseen = Pick<Preview, 'will' | 'refused' | 'typeToConfirm'> & {
 
 type Switch = Extract<Order, { order: 'switch' }>
 
-/** The core takes the order on a draft that is thrown away, so the preview cannot differ from what it would decide. */
+/**
+ * Previews an order by running it through the core on a draft that is then discarded, so the preview matches the real
+ * decision.
+ */
 export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
   const sentence = daemon.pair?.refusal()
   if (sentence !== undefined) return { will: [], refused: { code: 'not-leader', sentence } }
@@ -61,7 +67,10 @@ export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
   }
 }
 
-/** The core answers as if it were done, which before the click would read as if nothing were left to do. */
+/**
+ * Describes an order in the future tense. The core's response is in the past tense, which would be misleading before
+ * the user confirms.
+ */
 function willOf(order: Exclude<Order, Switch>): string | undefined {
   const whom = (target: string) => (target === '*' ? 'all hosts' : target)
   switch (order.order) {
@@ -83,7 +92,7 @@ function willOf(order: Exclude<Order, Switch>): string | undefined {
   }
 }
 
-/** Why the precaution that the order lifts was taken. */
+/** Returns the reasons for the safety measure that the order would lift. */
 function lifted(order: Order, state: State): string[] {
   if (order.order === 'resume' && order.target === '*')
     return maybe(state.meta.meta?.forcedDryRun, (why) => [why]) ?? []
@@ -91,7 +100,7 @@ function lifted(order: Order, state: State): string[] {
   return [record?.lockout, record?.mappingSuspect].flatMap((each) => each?.sentence ?? [])
 }
 
-/** Hosts whose last guard the order takes away: for them it cuts power as surely as a cycle does. */
+/** Returns the failed hosts whose last guard the order removes. For them, the order leads directly to a power cycle. */
 function freedBy(before: State, after: State, now: At): string[] {
   const isHeld = (state: State, host: HostPolicy) =>
     refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)).length > 0
@@ -101,7 +110,10 @@ function freedBy(before: State, after: State, now: At): string[] {
     .map(({ name }) => name)
 }
 
-/** These say what the watchdog does by itself. Before a person's order they would promise what does not hold. */
+/**
+ * The guards that restrict only automatic actions. Showing them for a manual order would promise protection that does
+ * not apply.
+ */
 const ONLY_AUTOMATIC: ReadonlySet<GuardCode> = new Set(['dry-run', 'startup-grace', 'protected-outlet'])
 
 function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
@@ -115,7 +127,7 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   ]
   const hosts = fed.map((host) => hostOf(host, undefined, look))
   const wanted = order.verify === true ? 'verify' : order.goal
-  // An outlet that is all of a host's power means that host, with its own hold.
+  // If the outlet is a host's only power source, that host's off time applies.
   const whole = own ?? fed.find(({ levels }) => levels[0]?.map(outletKey).join() === order.target)
   const holdMs = order.holdMs ?? whole?.offHoldMs ?? state.policy.offHoldMs
   const will = [
@@ -136,7 +148,7 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   const guards: Hold<GuardCode>[] = fed
     .flatMap((host) => refusalsFor(state, host, 'recovery', now, undefined, unresponsiveIn(state)))
     .filter(({ code, sentence }) => !ONLY_AUTOMATIC.has(code) && !refusal.includes(sentence))
-  // That too few rounds have failed is no news about a host that responds.
+  // For a host that responds, the guard about too few failed rounds is redundant.
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [

@@ -38,7 +38,7 @@ const cycle = (target: string) => ({ order: 'switch', goal: 'cycle', target, rea
 const dead = () => calm({ hostsNow: { ...calm().hostsNow, pve2: hostNow('pve2', 'down', 8) } })
 
 test.each(['pve2', 'strip/1'])(
-  'a cycle of %s names what loses power, quotes the guards and wants the name typed',
+  'the preview for a cycle of %s names what loses power, quotes the guards and requires typing the name',
   async (target) => {
     const { will, against, typeToConfirm, refused } = await preview(cycle(target))
     expect(will).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
@@ -61,11 +61,11 @@ test.each<[string, Action, State?]>([
   ['unknown-alert', { order: 'acknowledge', id: 9 }],
   ['invalid-matcher', { order: 'silence', matchers: ['host'], forMs: HOUR }],
   ['no-channel', { order: 'drill' }],
-])('the refusal %s is known beforehand', async (code, action, state?: State) => {
+])('the preview predicts the refusal %s', async (code, action, state?: State) => {
   expect((await preview(action, state)).refused?.code).toBe(code)
 })
 
-test('a resume wants the name typed only where it lets a power cycle begin', async () => {
+test('a resume requires typing the name only if it would start a power cycle', async () => {
   const pause = { order: 'pause', target: '*', by: 'web:admin', reason: 'cables' } as const
   const resume = { order: 'resume', target: '*' } as const
   expect(await preview(resume, ordered(dead(), pause))).toMatchObject({
@@ -75,14 +75,14 @@ test('a resume wants the name typed only where it lets a power cycle begin', asy
   expect(await preview(resume, ordered(calm(), pause))).toMatchObject({ typeToConfirm: undefined, against: [] })
 })
 
-test('turning on what somebody else holds off says who and why', async () => {
+test('the preview for turning on a host that another user turned off says who did and why', async () => {
   const off = ordered(calm(), { ...cycle('pve2'), goal: 'off', untilMs: 'release', protected: false, by: 'cli:root' })
   expect(await preview({ ...cycle('strip/1'), goal: 'on' }, off)).toMatchObject({
     against: ['pve2: off by cli:root until further notice: test'],
   })
 })
 
-test('the basis outlasts time, but not a reload that moves the host or a host that comes back', async () => {
+test('the basis of a preview is stable over time, but changes if a reload moves the host or the host comes back', async () => {
   const basis = async (state: State, clock = NOON) => (await preview(cycle('pve2'), state, { clock })).basis
   const hosts = POLICY.hosts.map((host) =>
     host.name === 'pve2' ? { ...host, levels: [[{ device: 'strip', outlet: '3' }]] } : host,
@@ -122,7 +122,7 @@ test.each<[RouteName, Action, string]>([
   ['armNodeWatchdog', { order: 'arm', node: 'pve1' }, 'armed again'],
   ['rehearseUps', { order: 'rehearse' }, 'Nothing is shut down'],
   ['upsForce', { order: 'force-shutdown', ups }, 'even on mains'],
-])('the preview for %s does nothing, and names a call that the route takes', async (name, action, words) => {
+])('the preview for %s changes nothing, and returns a request that the route accepts', async (name, action, words) => {
   const parts = everything()
   const { will, refused, call } = await preview(action, onBattery(calm()), parts)
   const { path, body }: Route = ROUTES[name]
@@ -133,7 +133,7 @@ test.each<[RouteName, Action, string]>([
   expect(body?.safeParse(signed).error).toBeUndefined()
 })
 
-test('disarming is refused beforehand in the words in which it would be refused', async () => {
+test('the preview for disarming shows the same refusal as the real request', async () => {
   const parts = everything()
   const { refused } = await preview({ order: 'disarm', node: 'pve1' }, calm(), parts)
   expect(await parts.watchdogs.disarm({ node: 'pve1', by: 'a', mode: 'freeze', acceptsQuorumLoss: false })).toEqual({

@@ -26,7 +26,10 @@ const id = z.int().min(1)
 const node = line(255)
 const by = z.string()
 
-/** By the schemas of the calls themselves: what is previewed is not rejected for its form afterwards. */
+/**
+ * Actions are validated with the schemas of the real routes, so that a previewed action is not rejected as malformed
+ * later.
+ */
 const action = z.discriminatedUnion('order', [
   ...order.options,
   UPDATE_REQUESTS.run.extend({ order: z.literal('plan-update') }),
@@ -45,7 +48,7 @@ const action = z.discriminatedUnion('order', [
 ])
 type Asked = z.output<typeof action>
 
-/** What an `Action` would do and what speaks against it, or what is wrong with its form. Changes nothing. */
+/** Returns the effects and warnings of an `Action`, or a validation error. It changes nothing. */
 export async function previewOf(daemon: Daemon, given: object): Promise<Parsed<Preview>> {
   const asked = parse(action, { ...given, by: 'preview' })
   if (!asked.ok) return asked

@@ -14,7 +14,7 @@ afterEach(async () => {
 })
 const ask = (path: string, init?: RequestInit) => fetch(`${served.url}${path}`, init)
 
-test('polling answers everything compressed, then only what is new, and everything for a strange version', async () => {
+test('polling returns the full overview compressed, then only changes, and the full overview for an unknown version', async () => {
   served.daemon.report('claim-made', 'A long sentence. '.repeat(300))
   const first = await ask(PAGE_PATHS.overview)
   expect(first.headers.get('content-encoding')).toBe('gzip')
@@ -35,7 +35,7 @@ test.each<[string, () => unknown]>([
   expect(await stream.text()).toMatch(/^data: .*All 5 hosts are up/)
 })
 
-test('a page beyond the limit of streams can still poll, and gets the place of one that closes', async () => {
+test('a page beyond the stream limit can still poll, and gets a stream when another page closes', async () => {
   const streams = await Promise.all(Array.from({ length: MAX_PAGE_STREAMS }, () => ask(PAGE_PATHS.stream)))
   expect((await ask(PAGE_PATHS.stream)).status).toBe(429)
   expect((await ask(PAGE_PATHS.overview)).status).toBe(200)

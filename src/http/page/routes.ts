@@ -16,13 +16,16 @@ import { forecasts } from './plan.ts'
 export type PageApiParts = {
   readonly daemon: Daemon
   readonly onFault?: (error: unknown) => void
-  /** Ends streams and forecasts. */
+  /** Aborting this signal ends streams and forecasts. */
   readonly closing: AbortSignal
 }
 
 const COMPRESS_FROM_BYTES = 4_096
 
-/** What only the page asks. Whether the visitor may read has been checked before; nothing here changes anything. */
+/**
+ * Adds the private routes of the page. The caller has already checked read access, and none of these routes changes
+ * anything.
+ */
 export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts): void {
   const feed = new Feed({ overview: overviews(daemon), wallMs: () => daemon.now().wallMs, onFault })
   const forecast = forecasts(daemon, closing)
@@ -54,7 +57,7 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts
   })
 
   app.post(PAGE_PATHS.preview, async (context) => {
-    // A preview may ask Proxmox, or look into a node.
+    // A preview needs the operator role, because it may query Proxmox or log in to a node.
     const { by, mayAct } = visitorOf(context)
     if (!mayAct)
       return errorAnswer(context, by === undefined ? 'unauthorized' : 'forbidden', 'Log in as an operator to act.')
@@ -65,7 +68,10 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts
   })
 }
 
-/** Counted back from now, so that times keep their order where the wall clock was set in between. */
+/**
+ * Returns the history of a host. Times are computed backwards from now, so that they stay in order if the wall clock
+ * was changed.
+ */
 function historyOf(daemon: Daemon, host: string): HostHistory {
   const now = daemon.now()
   const samples = daemon.histories?.samples(host) ?? []
@@ -76,7 +82,10 @@ function historyOf(daemon: Daemon, host: string): HostHistory {
   }
 }
 
-/** A thousand hosts would take a slow phone more than a second to fetch as they are. */
+/**
+ * Returns a JSON response, compressed if it is large. Uncompressed, a thousand hosts would take a slow phone more than
+ * a second to fetch.
+ */
 async function compressed(context: Context, value: object): Promise<Response> {
   const text = JSON.stringify(value)
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' }

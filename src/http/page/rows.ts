@@ -43,7 +43,10 @@ import { maybe } from '../views/moments.ts'
 
 const CLOCK_STEP_MS = 2_000
 
-/** A number that stays the same from look to look, and that gives the true age even after the wall clock was set. */
+/**
+ * Converts a time to a timestamp that is stable between refreshes, but still gives the true age after the wall clock
+ * was changed.
+ */
 export function momentOf(time: Past | Future, now: At): Moment {
   const measured = now.wallMs + ('inMs' in time ? time.inMs : -time.agoMs)
   const recorded = Date.parse(time.at)
@@ -145,7 +148,7 @@ export function clusterRow(model: ClusterModel): ClusterRow {
   }
 }
 
-/** The words of the command line, with the tone of the worst colour in them. */
+/** Renders a command-line sentence as plain text, with the tone of the most severe colour in it. */
 function toned(words: (paint: Paint) => string): Remark {
   const colours = new Set<string>()
   const sentence = words((colour, text) => {
@@ -157,7 +160,7 @@ function toned(words: (paint: Paint) => string): Remark {
 
 function quorumOf(cluster: Cluster): Remark {
   if (cluster.nodes.length === 0) return { tone: 'unknown', sentence: 'has not responded yet' }
-  // It never survives its own loss, which is no reason for a red mark all year.
+  // A single node can never survive a failure, so showing the margin would leave it red permanently.
   if (cluster.nodes.length === 1 && cluster.trusted) return { tone: 'ok', sentence: 'is a single node' }
   return toned((paint) => standingWords(cluster, paint))
 }
@@ -188,7 +191,7 @@ export function guestRows(model: ClusterModel): GuestRow[] {
     .map(({ id, vmid, name, node }) => ({ id: `${cluster}/${id}`, cluster, vmid, name, node }))
 }
 
-/** Those that nobody has seen to come first, the loudest of them on top. */
+/** Returns the alert rows. Alerts that are neither acknowledged nor muted come first, ordered by severity. */
 export function alertRows(firing: readonly Incident[]): AlertRow[] {
   const seenTo = ({ acknowledged, muted }: Incident) => Number(acknowledged !== undefined || muted !== undefined)
   const loudness = ({ severity }: Incident) => ALERT_SEVERITIES.indexOf(severity)

@@ -60,7 +60,10 @@ export function patchingSection(daemon: Daemon, now: At): Sections['patching'] {
 
 const refuse = (code: string, sentence: string): Foreseen => ({ will: [], refused: { code, sentence } })
 
-/** From the state alone: a preview is asked for often and must not run apt. The plan, an action of its own, does. */
+/**
+ * Previews an update action from the state alone, because previews are frequent and must not run apt. The separate plan
+ * action runs apt.
+ */
 export function foreseeUpdate(daemon: Daemon, action: UpdateAction): Foreseen {
   const { run: last } = updatesOf(daemon, daemon.now())
   const run = last?.ended === undefined ? last : undefined

@@ -27,7 +27,7 @@ async function scrape(query = '', status = 200): Promise<string> {
   return answer.text()
 }
 
-/** Series by name and sorted labels, with their value; types by family. */
+/** Parses a scrape into the value of each series (keyed by name and sorted labels) and the type of each family. */
 function parsed(text: string) {
   const series = new Map<string, number>()
   const types = new Map<string, string>()
@@ -46,7 +46,7 @@ function parsed(text: string) {
   return { series, types }
 }
 
-/** The answers were recorded after the exporter's scrape; these are as they were at that time. */
+/** Restores the values from the time of the exporter's scrape, because the API responses were recorded later. */
 function asWhenScraped(views: ClusterViews): ClusterViews {
   const each = (view: NodeView): NodeView => ({
     ...view,
@@ -64,7 +64,7 @@ function asWhenScraped(views: ClusterViews): ClusterViews {
 }
 
 describe('/pve beside prometheus-pve-exporter', () => {
-  it('has every series of it, with the same labels and types', async () => {
+  it('/pve has every series of prometheus-pve-exporter, with the same labels and types', async () => {
     cluster.known = asWhenScraped(healthyViews())
     const ours = parsed(await scrape())
     const theirs = parsed(RECORDED.replaceAll(/^# (?:HELP|TYPE) (?:python|process)_.*$/gm, ''))
@@ -76,7 +76,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
     }
   })
 
-  it('shows the numbers that were recorded', async () => {
+  it('/pve shows the recorded values', async () => {
     const { series } = parsed(await scrape())
     expect(series.get('pve_up{id="cluster/lab"}')).toBe(1)
     expect(series.get('pve_up{id="qemu/100"}')).toBe(1)
@@ -96,7 +96,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
     expect(series.get(`pve_replication_info{${job}}`)).toBe(1)
   })
 
-  it('leaves out a half on request', async () => {
+  it('/pve omits the cluster or node metrics on request', async () => {
     const node = await scrape('?target=pve1&cluster=0&node=1')
     expect(node).toContain('pve_onboot_status{')
     expect(node).not.toContain('pve_up{')
@@ -106,20 +106,20 @@ describe('/pve beside prometheus-pve-exporter', () => {
   })
 
   it.each(['home', 'lab', 'pve2', '10.99.0.2', '10.99.0.2:8006', 'https://10.99.0.2:8006', 'localhost'])(
-    'is found as %s',
+    '/pve finds the target %s',
     async (target) => {
       expect(parsed(await scrape(`?target=${encodeURIComponent(target)}`)).series.get('pve_up{id="node/pve2"}')).toBe(1)
     },
   )
 
-  it('shows only the own part of a node that is named', async () => {
+  it('/pve shows the node-local metrics of only the named node', async () => {
     const text = await scrape('?target=pve2')
     expect(text).toContain('pve_onboot_status{id="qemu/101",node="pve2",type="qemu"} 1')
     expect(text).not.toContain('node="pve1",type="qemu"} 1\npve_onboot')
     expect([...parsed(text).series.keys()].filter((key) => key.includes('pve_onboot'))).toHaveLength(2)
   })
 
-  it('answers 404 in text for a target that is not known', async () => {
+  it('/pve returns a plain-text 404 for an unknown target', async () => {
     expect(await scrape('?target=pve9', 404)).toBe(
       'No cluster and no node of one is called pve9. Known: home, pve1, pve2, pve3.\n',
     )
@@ -127,7 +127,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
     expect(await scrape('', 404)).toBe('No Proxmox cluster is configured.\n')
   })
 
-  it('wants to know which of several clusters', async () => {
+  it('/pve requires a target if there are several clusters', async () => {
     served.daemon.watched = [cluster, new FakeCluster({ ...healthyViews(), cluster: 'other', ownName: 'attic' })]
     expect(await scrape('', 400)).toContain('choose one with ?target=')
     expect(await scrape('?target=other')).toContain('pve_up{')
@@ -135,7 +135,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
 })
 
 describe('/pve during failures', () => {
-  it('says that a node is away and its guests do not run, and not what they used', async () => {
+  it('/pve shows an offline node and its guests as down, and omits their usage', async () => {
     cluster.known = nodeDownViews()
     const { series } = parsed(await scrape())
     expect(series.get('pve_up{id="node/pve3"}')).toBe(0)
@@ -147,14 +147,14 @@ describe('/pve during failures', () => {
     expect(series.get('pve_scrape_section_age_seconds{node="pve3",section="status"}')).toBe(186)
   })
 
-  it('says so also where the dead node itself is the target', async () => {
+  it('/pve shows a dead node as down even if that node is the target', async () => {
     cluster.known = nodeDownViews()
     const { series } = parsed(await scrape('?target=pve3'))
     expect(series.get('pve_up{id="node/pve3"}')).toBe(0)
     expect(series.get('pve_up{id="qemu/101"}')).toBe(1)
   })
 
-  it('believes a node without quorum about itself alone', async () => {
+  it('/pve trusts a node without quorum only about itself', async () => {
     cluster.known = cutOffViews()
     const cut = parsed(await scrape('?target=pve3')).series
     expect(cut.get('pve_up{id="cluster/lab"}')).toBe(0)
@@ -165,7 +165,7 @@ describe('/pve during failures', () => {
     expect(whole.get('pve_up{id="qemu/100"}')).toBe(1)
   })
 
-  it('goes on without a part that could not be read, or not lately', async () => {
+  it('/pve omits a section that is unreadable or stale, and serves the rest', async () => {
     const views = healthyViews()
     const broken = Object.fromEntries(
       Object.entries(views.views).map(([name, { replication: _, ...view }]) => [
@@ -185,12 +185,12 @@ describe('/pve during failures', () => {
     served.daemon.clock = { ...served.daemon.clock, monoMs: served.daemon.clock.monoMs - 600_000 }
   })
 
-  it('has little to say before the first answer, and says it', async () => {
+  it('/pve serves a minimal scrape before the first response from Proxmox', async () => {
     cluster.known = { cluster: 'home', views: {}, unreached: { 'https://10.99.0.1:8006': failure('tls', 'x') } }
     expect(parsed(await scrape()).series.size).toBe(0)
   })
 
-  it('keeps hostile names within their quotes', async () => {
+  it('/pve escapes hostile names in label values', async () => {
     const views = healthyViews()
     const pve1 = views.views.pve1!
     const [first, ...rest] = pve1.resources!.value.guests
@@ -211,7 +211,7 @@ describe.skipIf(missing !== undefined)('promtool check metrics', () => {
     ['healthy', healthyViews],
     ['a node down', nodeDownViews],
     ['a node cut off', cutOffViews],
-  ])('finds in %s only the name that the other exporter chose', async (_, views) => {
+  ])('in %s, promtool objects only to a name that prometheus-pve-exporter chose', async (_, views) => {
     const promtool = peer('promtool')
     cluster.known = views()
     const checked = await runChild({

@@ -17,8 +17,8 @@ import type { NodePart, Scope } from './target.ts'
 export type Parts = { readonly cluster: boolean; readonly node: boolean }
 
 /**
- * One scrape by the names and labels of prometheus-pve-exporter 3.10
- * (https://github.com/prometheus-pve/prometheus-pve-exporter), so that its dashboards and rules go on working.
+ * Renders one scrape with the names and labels of prometheus-pve-exporter 3.10
+ * (https://github.com/prometheus-pve/prometheus-pve-exporter), so that its dashboards and rules keep working.
  */
 export function renderPve(scope: Scope, parts: Parts): string {
   const text = new MetricText()
@@ -36,7 +36,10 @@ export function renderPve(scope: Scope, parts: Parts): string {
   return text.toString()
 }
 
-/** A node, guest or storage that is there and runs. What an offline node was last said to run does not count. */
+/**
+ * Writes `pve_up` for the cluster, nodes, guests and storages. Anything on an offline node counts as down, whatever its
+ * last reported state.
+ */
 function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text: MetricText): void {
   text.family(
     'pve_up',
@@ -49,7 +52,7 @@ function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text
   for (const row of rows?.storages ?? []) text.sample('pve_up', row.labels, row.alive && row.status === 'available')
 }
 
-/** What there is one of in a cluster. */
+/** Writes the metrics that exist once per cluster. */
 function writeCluster({ status, resources, version, backups, qdevice }: Scope, text: MetricText): void {
   if (status !== undefined) {
     const levels = new Map(resources?.nodes.map(({ node, level }) => [node, level]))
@@ -85,7 +88,7 @@ function writeClusterInfo(status: ClusterStatus, text: MetricText): void {
 
 function writeBackups({ notBackedUp }: Backups, status: ClusterStatus | undefined, text: MetricText): void {
   text.family('pve_not_backed_up_total', 'gauge', 'Guests that no backup job covers.')
-  // A single node has no cluster's name; it goes by its own.
+  // A standalone node has no cluster name, so its own name is used.
   const name = status?.name ?? status?.members.find(({ local }) => local)?.name
   if (name !== undefined) {
     text.sample('pve_not_backed_up_total', labelText({ id: `cluster/${name}` }), notBackedUp.length)
@@ -104,14 +107,14 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
     id,
     model: qdevice.model ?? '',
     qnetd_host: qdevice.host ?? '',
-    // Its own word, such as `Connect failed`.
+    // This is the state as Proxmox reports it, such as `Connect failed`.
     state: qdevice.words.split(',')[0] ?? '',
     tie_breaker: qdevice.tieBreaker ?? '',
   }
   text.sample('pve_qdevice_info', labelText(labels), 1)
 }
 
-/** What only each node itself reports: settings of its guests, and replication from it. */
+/** Writes the metrics that each node reports only for itself: the settings of its guests, and its replication jobs. */
 function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, string>, text: MetricText): void {
   text.family('pve_onboot_status', 'gauge', 'Whether a guest starts with its node.')
   for (const { node, guests = {} } of nodes) {
@@ -119,7 +122,7 @@ function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, 
       text.sample('pve_onboot_status', labelText({ id, node, type: id.split('/')[0] ?? '' }), onboot)
     }
   }
-  // A job is reported by both of its ends.
+  // Both the source and the target report a job, and the source's report wins.
   const jobs = new Map<string, Replication>()
   for (const { node, replication = [] } of nodes) {
     for (const job of replication) if (!jobs.has(job.id) || job.source === node) jobs.set(job.id, job)
@@ -157,7 +160,10 @@ function writeReplication(
   }
 }
 
-/** How old the parts are that the rest was made of, and which could not be read. The other exporter has no such thing. */
+/**
+ * Writes the age of each section of data, and which sections could not be read. prometheus-pve-exporter does not have
+ * these metrics.
+ */
 function writeScrape({ views, now }: Scope, text: MetricText): void {
   text.family('pve_scrape_section_age_seconds', 'gauge', 'How old the last reading of a part is.')
   for (const view of views) {

@@ -1,14 +1,17 @@
 import type { GuestRow, NodeRow, Resources, StorageRow } from '../../core/cluster/types.ts'
 import { labelText, type MetricText } from '../metric-text.ts'
 
-/** Rows with what is written of each of them, made once: many families speak of the same ones. */
+/** The resource rows with their label text, which is computed once because many metric families use it. */
 export type Rows = {
   readonly guests: readonly (GuestRow & { readonly labels: string; readonly alive: boolean })[]
   readonly nodes: readonly (NodeRow & { readonly id: string; readonly labels: string })[]
   readonly storages: readonly (StorageRow & { readonly labels: string; readonly alive: boolean })[]
 }
 
-/** `alive`: its node is there. Rows of an offline node look as they did when it was last heard of. */
+/**
+ * Prepares the rows for rendering. `alive` is false if the row's node is offline, because Proxmox then keeps reporting
+ * the last known values.
+ */
 export function rowsOf({ guests, nodes, storages }: Resources): Rows {
   const away = new Set(nodes.filter(({ online }) => !online).map(({ node }) => node))
   const labelled = <T extends { readonly id: string; readonly node: string }>(row: T) => ({
@@ -23,7 +26,7 @@ export function rowsOf({ guests, nodes, storages }: Resources): Rows {
   }
 }
 
-/** What the rows of guests, nodes and storages say about size, use, traffic and state. */
+/** Writes the size, usage, traffic and state of guests, nodes and storages. */
 export function writeResources(rows: Rows, text: MetricText): void {
   writeSizes(rows, text)
   writeTraffic(rows, text)
@@ -34,7 +37,7 @@ export function writeResources(rows: Rows, text: MetricText): void {
 
 function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
   text.family('pve_disk_size_bytes', 'gauge', 'Size of a storage, of the root disk of a node, or of a guest.')
-  // What is not active has no size.
+  // An inactive storage has no size.
   const sized = storages.filter(({ totalBytes, status }) => totalBytes > 0 || status === 'available')
   for (const row of guests) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
   for (const row of nodes) text.sample('pve_disk_size_bytes', row.labels, row.diskMaxBytes)
@@ -55,7 +58,7 @@ function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
   for (const row of nodes) if (row.online) text.sample('pve_memory_usage_bytes', row.labels, row.memoryBytes)
 }
 
-/** Each as a gauge by its old name, and as a counter. */
+/** The traffic metrics. Each is exported as a gauge under its old name, and as a counter. */
 const TRAFFIC = [
   ['pve_network_transmit_bytes', 'pve_network_transmit_bytes_total', 'netOutBytes', 'Sent by a guest since its start.'],
   [
@@ -113,7 +116,7 @@ function writeInfo({ guests, storages }: Rows, text: MetricText): void {
   }
   text.family('pve_storage_info', 'gauge', 'A storage, as labels.')
   for (const { id, node, storage, pluginType, content } of storages) {
-    // Proxmox lists it in another order each time, which would be another series each time.
+    // Proxmox lists the content types in a different order each time, which would create a new series each time.
     const sorted = content.split(',').sort().join(',')
     text.sample('pve_storage_info', labelText({ content: sorted, id, node, plugintype: pluginType, storage }), 1)
   }
@@ -132,8 +135,8 @@ const MAX_KEPT = 20_000
 const kept = new Map<string, string>()
 
 /**
- * A line for each state, 1 for the one that is. These are more than half of all lines and seldom change, so they are
- * kept from scrape to scrape. `labels` as `labelText` makes them.
+ * Returns one line per state, with the value 1 for the current state. The lines are cached across scrapes, because they
+ * make up more than half of the output and rarely change. `labels` comes from `labelText`.
  */
 function stateLines(name: string, labels: string, states: readonly string[], is: string | undefined): string {
   const key = `${name}${labels}${is ?? ''}`
@@ -141,7 +144,7 @@ function stateLines(name: string, labels: string, states: readonly string[], is:
   if (known !== undefined) return known
   const start = `${name}${labels.slice(0, -1)}`
   const made = states.map((state) => `${start},state="${state}"} ${state === is ? 1 : 0}\n`).join('')
-  // Thousands of guests come and go before this is full; then it starts over.
+  // The cache is simply cleared when it is full, which takes thousands of guests being added and removed.
   if (kept.size >= MAX_KEPT) kept.clear()
   kept.set(key, made)
   return made

@@ -19,8 +19,9 @@ import type { SeenCluster } from '../views/cluster-models.ts'
 export type FoundScope = Result<{ scope: Scope }, Failure<{ status: 400 | 404 }>>
 
 /**
- * `target` is a cluster, by our name for it or its own, or a node: by its name, its address, or the endpoint that it is
- * asked at. Without it the only cluster there is; the other exporter's default, `localhost`, says no more than that.
+ * Resolves the target of a scrape. It is a cluster (by its configured or its own name) or a node (by name, address or
+ * API endpoint). A missing target selects the only cluster, and so does `localhost`, the default of
+ * prometheus-pve-exporter.
  */
 export function scopeOf(seen: readonly SeenCluster[], target: string | undefined): FoundScope {
   if (seen.length === 0) return { ok: false, status: 404, sentence: 'No Proxmox cluster is configured.' }
@@ -63,23 +64,23 @@ function known(seen: readonly SeenCluster[]): string {
   return `Known: ${names.join(', ')}.`
 }
 
-/** `https://10.0.0.1:8006`, `10.0.0.1:8006`, `[fd00::1]:8006`: the name or address in it. */
+/** Extracts the host from an address such as `https://10.0.0.1:8006`, `10.0.0.1:8006` or `[fd00::1]:8006`. */
 function bareHost(text: string): string {
   const host = text.replace(/^https?:\/\//, '').replace(/\/.*$/, '')
   const bracketed = /^\[([^\]]*)\]/.exec(host)?.[1]
   return bracketed ?? (host.split(':').length === 2 ? host.replace(/:\d+$/, '') : host)
 }
 
-/** What one scrape is about, from what was read lately; whatever is missing could not be read. */
+/** The recently polled data for one scrape. A field is missing if it could not be read. */
 export type Scope = {
   readonly status?: ClusterStatus
   readonly resources?: Resources
   readonly version?: ApiVersion
   readonly backups?: Backups
   readonly qdevice?: QDevice
-  /** What only the node itself reports, for each node that is asked for. */
+  /** The data that each requested node reports only for itself. */
   readonly nodes: readonly NodePart[]
-  /** Each view that it was made of. */
+  /** The node views from which this scope was built. */
   readonly views: readonly NodeView[]
   readonly now: At
 }
@@ -91,15 +92,15 @@ export type NodePart = {
 
 type Sight = { readonly views: ClusterViews; readonly model: ClusterModel; readonly pollMs?: number | undefined }
 
-/** The cluster by the view that is believed, and every node's own part. */
+/** Returns the scope of a whole cluster: the trusted view, plus the node-local data of every node. */
 function clusterScope(sight: Sight): Scope {
   const views = Object.values(sight.views.views)
   return { ...cluster(sight, views), nodes: views.map((view) => nodePart(sight, view)), views, now: sight.model.at }
 }
 
 /**
- * As the node itself sees it, and its own part. Where it cannot be asked, or an answer of its own is missing, the others
- * fill in: a scrape of a dead node says that it is dead.
+ * Returns the scope of one node from its own view. Other nodes' views fill in what is missing, so that scraping a dead
+ * node reports it as down.
  */
 function nodeScope(sight: Sight, view: NodeView | undefined): Scope {
   const all = Object.values(sight.views.views)
@@ -111,7 +112,7 @@ function nodeScope(sight: Sight, view: NodeView | undefined): Scope {
 
 function cluster(sight: Sight, views: readonly NodeView[]): Partial<Scope> {
   const quorate = views.filter(({ node }) => sight.model.agreement.views[node]?.standing === 'fresh')
-  // Without quorum a node still knows that it has none, and its own guests.
+  // A node without quorum still reliably reports that fact, and the state of its own guests.
   const status = newest(sight, quorate, 'status') ?? newest(sight, views, 'status')
   const resources = newest(sight, quorate, 'resources') ?? ownRows(sight, views)
   const version = newest(sight, views, 'version')
@@ -143,7 +144,10 @@ function newest<F extends Field>(sight: Sight, views: readonly NodeView[], field
   return best?.value
 }
 
-/** Of one node alone, too: whether it should have one is known from the others. */
+/**
+ * Returns the QDevice status in these views. For a single node, the cluster's model shows whether it should have a
+ * QDevice.
+ */
 function qdeviceOf(sight: Sight, views: readonly NodeView[]): QDevice | undefined {
   const read = views.flatMap((view) => fresh(sight, view, 'qdevice') ?? [])
   const { qdevice } = sight.model
@@ -151,7 +155,10 @@ function qdeviceOf(sight: Sight, views: readonly NodeView[]): QDevice | undefine
   return own?.state === 'none' && qdevice?.fresh === true ? combinedQdevice([...read, qdevice])?.value : own
 }
 
-/** Rows of others on a node without quorum say `running` long after they stopped: only its own are about now. */
+/**
+ * Returns only each node's own resources. A node without quorum reports other nodes' guests as `running` long after
+ * they stopped.
+ */
 function ownRows(sight: Sight, views: readonly NodeView[]): Resources | undefined {
   const read = views.flatMap((view) => {
     const rows = fresh(sight, view, 'resources')?.value

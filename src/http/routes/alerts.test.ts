@@ -36,7 +36,7 @@ const get = (path: string) => fetch(`${served.url}${path}`)
 const post = (path: string, body: object | string) =>
   call(served.socketPath, 'POST', path, typeof body === 'string' ? body : JSON.stringify(body))
 
-/** What the schema promises, and nothing that it would drop but former names. */
+/** Asserts that a body matches its schema, and has no extra fields other than former names. */
 function exactly<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output<Schema> {
   const parsed = schema.parse(body)
   const [route = ''] = Object.entries(ROUTES).find(([, { answer }]) => Object.is(answer, schema)) ?? []
@@ -45,7 +45,7 @@ function exactly<Schema extends z.ZodType>(schema: Schema, body: unknown): z.out
 }
 
 describe('reading about alerts', () => {
-  it('answers what the schemas promise, on both sides', async () => {
+  it('alert responses match their schemas on both the port and the socket', async () => {
     const cases = [
       ['/api/v1/alerts', alerts],
       ['/api/v1/alerts/11', alertReport],
@@ -64,7 +64,7 @@ describe('reading about alerts', () => {
     }
   })
 
-  it('shows those that are asked for, newest first, a page at a time', async () => {
+  it('the alert list is filtered, sorted newest first, and paged', async () => {
     const ids = async (query: string) =>
       alerts.parse(await (await get(`/api/v1/alerts?${query}`)).json()).alerts.map(({ id }) => id)
     expect(await ids('')).toEqual([12, 11, 9, 8, 7])
@@ -76,7 +76,7 @@ describe('reading about alerts', () => {
     }
   })
 
-  it('shows an alert with all that happened to it', async () => {
+  it('an alert is returned with its full history', async () => {
     const report = alertReport.parse(await (await get('/api/v1/alerts/11')).json())
     expect(report).toMatchObject({
       alert: { name: 'HostDown', summary: 'pve2 is down', started: { agoMs: 300_000 } },
@@ -94,18 +94,21 @@ describe('reading about alerts', () => {
     })
   })
 
-  it.each(['10', '0', 'x', '-1', '1e1', '99999999999999999999', '__proto__', '%00'])('has no alert %s', async (id) => {
-    const answer = await get(`/api/v1/alerts/${id}`)
-    expect([answer.status, apiError.parse(await answer.json()).error.code]).toEqual([404, 'no-such-alert'])
-  })
+  it.each(['10', '0', 'x', '-1', '1e1', '99999999999999999999', '__proto__', '%00'])(
+    'the alert ID %s returns 404',
+    async (id) => {
+      const answer = await get(`/api/v1/alerts/${id}`)
+      expect([answer.status, apiError.parse(await answer.json()).error.code]).toEqual([404, 'no-such-alert'])
+    },
+  )
 
-  it('has the dead letters', async () => {
+  it('the delivery list can be filtered to dead letters', async () => {
     const body = deliveries.parse(await (await get('/api/v1/deliveries?state=dead&channel=chat')).json())
     expect(body.deliveries.map(({ id }) => id)).toEqual([22, 19])
     expect((await get('/api/v1/deliveries?state=lost')).status).toBe(400)
   })
 
-  it('sums up in a health check, which outlives an alert path that cannot be asked', async () => {
+  it('the health check summarizes alerting, and still works if alerting fails', async () => {
     served.daemon.proved = { well: false, reasons: ['chat takes nothing.'] }
     expect(health.parse(await (await get('/healthz')).json())).toMatchObject({
       proved: { healthy: false, reasons: ['chat takes nothing.'] },
@@ -119,7 +122,7 @@ describe('reading about alerts', () => {
     expect(health.parse(await answer.json()).alerting).toBeUndefined()
   })
 
-  it('without an alert path says so', async () => {
+  it('the alert routes report that alerting is not running', async () => {
     served.daemon.alerting = undefined
     for (const path of [
       '/api/v1/alerts',
@@ -135,7 +138,7 @@ describe('reading about alerts', () => {
     expect(health.parse(await (await get('/healthz')).json()).alerting).toBeUndefined()
   })
 
-  it('shows an alert without a summary by its name, and one with hostile labels as they are', async () => {
+  it('an alert without a summary is shown by its name, and hostile labels are returned unchanged', async () => {
     const labels = { alertname: 'X', evil: '\u001b[2J<script>' }
     alerting.incidents = [{ ...(alerting.incidents[0] as never as object), labels, annotations: {} } as never]
     const body = alerts.parse(await (await get('/api/v1/alerts')).json())
@@ -146,7 +149,7 @@ describe('reading about alerts', () => {
 describe('changing something about alerts', () => {
   const by = 'cli:anna'
 
-  it('is not taken on the port without a login', async () => {
+  it('a change to alerts is rejected on the port without a login', async () => {
     for (const route of Object.values(ROUTES).filter(({ on, method }) => on === 'socket' && method === 'POST')) {
       const path = route.path.replace(':id', '11')
       expect((await fetch(`${served.url}${path}`, { method: 'POST', body: '{}' })).status, path).toBe(
@@ -172,21 +175,21 @@ describe('changing something about alerts', () => {
     ['/api/v1/alerting/test', {}, legsAnswer, ['test', undefined]],
     ['/api/v1/alerting/test', { channel: 'chat' }, legsAnswer, ['test', 'chat']],
     ['/api/v1/alerting/drill', { channel: 'phone' }, drill, ['drill', 'phone']],
-  ] as const)('%s with %j', async (path, body, schema, asked) => {
+  ] as const)('a POST to %s with %j is passed on to alerting', async (path, body, schema, asked) => {
     const answer = await post(path, body)
     expect(answer.status).toBe(200)
     exactly(schema, answer.body)
     expect(alerting.asked).toEqual([asked])
   })
 
-  it('shows the legs of a drill', async () => {
+  it('the response to a drill lists each leg', async () => {
     const { body } = await post('/api/v1/alerting/drill', {})
     expect(drill.parse(body)).toMatchObject({ ok: false, legs: LEGS })
     alerting.legs = LEGS.slice(0, 1)
     expect(legsAnswer.parse((await post('/api/v1/alerting/test', {})).body).ok).toBe(true)
   })
 
-  it('tests nothing that is not there', async () => {
+  it('a test or drill of an unknown channel is refused', async () => {
     for (const path of ['/api/v1/alerting/test', '/api/v1/alerting/drill']) {
       const unknown = await post(path, { channel: 'pager' })
       expect(unknown.status).toBe(409)
@@ -198,7 +201,7 @@ describe('changing something about alerts', () => {
     expect(alerting.asked).toEqual([])
   })
 
-  it('answers a refusal as 409 with its sentence', async () => {
+  it('a refused alert change returns 409 with the reason', async () => {
     alerting.answer = { ok: false, code: 'unknown', sentence: 'There is no alert 11.' }
     for (const [path, body] of [
       ['/api/v1/alerts/11/ack', { by }],
@@ -223,13 +226,13 @@ describe('changing something about alerts', () => {
     ['/api/v1/deliveries/replay', { by, ids: [] }],
     ['/api/v1/deliveries/replay', { by, ids: [1], channel: 'chat' }],
     ['/api/v1/alerting/drill', { channel: 5 }],
-  ])('%s refuses %j', async (path, body) => {
+  ])('a POST to %s rejects the body %j', async (path, body) => {
     const answer = await post(path, body)
     expect([answer.status, apiError.parse(answer.body).error.code]).toEqual([400, 'bad-request'])
     expect(alerting.asked).toEqual([])
   })
 
-  it('knows its rows by number only', async () => {
+  it('alerts and silences are addressed only by numeric ID', async () => {
     expect((await post('/api/v1/alerts/x/ack', { by })).status).toBe(404)
     expect((await post('/api/v1/silences/x/end', { by })).status).toBe(404)
     expect(alerting.asked).toEqual([])

@@ -15,7 +15,7 @@ import type { Daemon } from '../../ports/daemon.ts'
 import { bodyOf, errorAnswer, parse, routeAnswer } from '../answers.ts'
 import { alertingOf, alertOf, alertReportOf, deliveryOf, drillOf, legOf, silenceOf } from '../views/alerts.ts'
 
-/** What may be read of alerts. Without an alert path each of them says so. */
+/** Adds the read-only alert routes. Each of them returns an error if alerting is not running. */
 export function addAlertReading(app: Hono, daemon: Daemon): void {
   const get = (path: string, answer: (context: Context, alerting: Alerting) => Response) => {
     app.get(path, (context) => withAlerting(context, daemon, (alerting) => answer(context, alerting)))
@@ -57,7 +57,7 @@ function withAlerting<Answer extends Response | Promise<Response>>(
     : answer(alerting)
 }
 
-/** A number of a row; undefined for anything else. */
+/** Parses a row ID, or returns undefined if the text is not one. */
 function idOf(text: string | undefined): number | undefined {
   return text !== undefined && /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined
 }
@@ -73,7 +73,7 @@ function maybeShown(alerting: Alerting, text: string) {
 
 type Change<Body> = (alerting: Alerting, body: Body, context: Context) => Response | Promise<Response>
 
-/** What changes something of the alert path, for whoever may open the socket. */
+/** Adds the socket routes that change alerts, silences and deliveries. */
 export function addAlertChanging(app: Hono, daemon: Daemon): void {
   const post = <Body>(path: string, schema: z.ZodType<Body>, change: Change<Body>) => {
     app.post(path, (context) =>
@@ -110,12 +110,12 @@ export function addAlertChanging(app: Hono, daemon: Daemon): void {
   })
 }
 
-/** All changing calls of alerts say no with the same status. */
+/** Sends the result of a change. All of these routes use the same status for a refusal. */
 function changed(context: Context, answer: AlertAnswer): Response {
   return context.json(answer, answer.ok ? 200 : ROUTES.acknowledge.noWith)
 }
 
-/** A test of nothing would say that everything is healthy. */
+/** Returns why there is no channel to test, if that is so. A test of no channels would otherwise report success. */
 function whyNobody(alerting: Alerting, channel: string | undefined): string | undefined {
   const channels = configuredChannels(alerting.status())
   if (channels.length === 0) return 'No channel is configured, so nobody can be notified.'

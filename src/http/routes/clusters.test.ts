@@ -29,7 +29,7 @@ const errorOf = async (path: string, status: number) =>
 
 const NOTHING: HistoryPoint['values'] = {}
 
-/** A point a minute for the last hour. */
+/** Returns one point per minute for the last hour. */
 const minutes = (values: (timeS: number) => HistoryPoint['values']): HistoryPoint[] =>
   Array.from({ length: 60 }, (_, index) => {
     const timeS = NOW_S - 3600 + index * 60
@@ -37,7 +37,7 @@ const minutes = (values: (timeS: number) => HistoryPoint['values']): HistoryPoin
   })
 
 describe('GET /api/v1/clusters', () => {
-  it('fits its schema and shows the whole cluster', async () => {
+  it('the cluster response matches its schema and shows the whole cluster', async () => {
     const [shown] = clustersSchema.parse(await get('/api/v1/clusters')).clusters
     expect(shown).toMatchObject({ name: 'home', ownName: 'lab', trusted: true, viewsAgree: true, differences: [] })
     expect(shown?.quorum).toMatchObject({ quorate: true, votesPresent: 5, survivesFailures: 2, qdevice: 'connected' })
@@ -52,7 +52,7 @@ describe('GET /api/v1/clusters', () => {
     expect(shown?.notRead).toEqual([])
   })
 
-  it('says who disagrees, and what could not be read', async () => {
+  it('the cluster response lists disagreeing nodes and unreadable data', async () => {
     cluster.known = cutOffViews()
     const [cut] = clustersSchema.parse(await get('/api/v1/clusters')).clusters
     expect(cut?.viewsAgree).toBe(false)
@@ -69,14 +69,14 @@ describe('GET /api/v1/clusters', () => {
     })
   })
 
-  it('is empty where no cluster is configured', async () => {
+  it('the cluster list is empty if no cluster is configured', async () => {
     served.daemon.watched = []
     expect(await get('/api/v1/clusters')).toEqual({ clusters: [] })
   })
 })
 
 describe('GET /api/v1/clusters/:cluster/guests', () => {
-  it.each(['home', 'lab'])('shows the guests of %s', async (name) => {
+  it.each(['home', 'lab'])('the guests route lists the guests of the cluster named %s', async (name) => {
     const shown = guestsSchema.parse(await get(`/api/v1/clusters/${name}/guests`))
     expect(shown.guests.map(({ id, running }) => [id, running])).toEqual([
       ['qemu/100', true],
@@ -91,7 +91,7 @@ describe('GET /api/v1/clusters/:cluster/guests', () => {
     expect(shown.guests[3]).toMatchObject({ task: 'qmigrate', shouldRun: true })
   })
 
-  it('says which clusters there are', async () => {
+  it('the error for an unknown cluster lists the configured ones', async () => {
     expect(await errorOf('/api/v1/clusters/attic/guests', 404)).toEqual({
       code: 'no-such-cluster',
       sentence: 'No Proxmox cluster called attic is configured. There is home.',
@@ -100,7 +100,7 @@ describe('GET /api/v1/clusters/:cluster/guests', () => {
 })
 
 describe('GET /api/v1/history', () => {
-  it('weighs the nodes of a cluster by their cores, and gives the resolution', async () => {
+  it('the history of a cluster weights its nodes by their cores, and gives the resolution', async () => {
     const cores: Record<string, number> = { 'node/pve1': 2, 'node/pve2': 2, 'node/pve3': 4 }
     cluster.past = ({ target }) => ({
       ok: true,
@@ -118,7 +118,7 @@ describe('GET /api/v1/history', () => {
     ['qemu/102', 'qemu/102'],
     ['app3', 'qemu/102'],
     ['storage/pve1/local', 'storage/pve1/local'],
-  ])('takes %s for a target', async (target, asked) => {
+  ])('the history accepts %s as a target', async (target, asked) => {
     const metric = target.startsWith('storage') ? 'disk' : 'net'
     cluster.past = () => ({ ok: true, value: minutes((timeS) => ({ netin: timeS, netout: 1, used: 1, total: 2 })) })
     const shown = historySchema.parse(
@@ -128,7 +128,7 @@ describe('GET /api/v1/history', () => {
     expect(cluster.asked.map((query) => query.target)).toEqual([asked])
   })
 
-  it('asks for the finest data that reach back, and says where they begin', async () => {
+  it('the history uses the finest timeframe that covers the range, and says where the data starts', async () => {
     cluster.past = () => ({ ok: true, value: minutes(() => ({ netin: 1, netout: 1 })) })
     const from = new Date(NOON.wallMs - 3 * 86_400_000).toISOString()
     const shown = historySchema.parse(await get(`/api/v1/history?metric=net&target=pve1&from=${from}&cf=MAX`))
@@ -136,7 +136,7 @@ describe('GET /api/v1/history', () => {
     expect(shown).toMatchObject({ reaches: false, firstDataS: NOW_S - 3600 })
   })
 
-  it('goes on without a node that cannot be asked, and says so', async () => {
+  it('the history omits an unreachable node and reports it', async () => {
     cluster.past = ({ target }) =>
       target === 'node/pve3'
         ? { ok: false, code: 'timeout', sentence: 'It did not answer within 10 s.' }
@@ -146,7 +146,7 @@ describe('GET /api/v1/history', () => {
     expect(shown.missing).toEqual(['pve2 recorded nothing in that time.', 'pve3: It did not answer within 10 s.'])
   })
 
-  it('asks the same thing once, however many ask', async () => {
+  it('identical history requests query Proxmox only once', async () => {
     let answer: (() => void) | undefined
     cluster.past = () =>
       new Promise((resolve) => {
@@ -171,13 +171,13 @@ describe('GET /api/v1/history', () => {
     ['metric=cpu&from=2025-03-02T00:00:00Z', 400, 'bad-request', /future/],
     ['metric=cpu&from=2025-02-02T00:00:00Z&to=2025-02-01T00:00:00Z', 400, 'bad-request', /before/],
     ['metric=cpu&cluster=attic', 404, 'no-such-cluster', /attic/],
-  ])('says what is wrong with %s', async (query, status, code, sentence) => {
+  ])('the history explains why the query %s is invalid', async (query, status, code, sentence) => {
     const error = await errorOf(`/api/v1/history?${query}`, status)
     expect(error.code).toBe(code)
     expect(error.sentence).toMatch(sentence)
   })
 
-  it('says why where nobody can be asked', async () => {
+  it('the history reports the reason if no node can be queried', async () => {
     cluster.past = () => ({ ok: false, code: 'forbidden', sentence: 'The token may not: Sys.Audit is missing.' })
     expect(await errorOf('/api/v1/history?metric=cpu', 503)).toEqual({
       code: 'unavailable',

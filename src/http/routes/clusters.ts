@@ -11,7 +11,7 @@ import { clusterNamed, clustersNow, type SeenCluster } from '../views/cluster-mo
 import { HistoryQueue, historyAnswer } from '../views/history.ts'
 import { rebootsOf } from '../views/reboots.ts'
 
-/** What may be read of the Proxmox clusters. */
+/** Adds the read-only routes for Proxmox clusters. */
 export function addClusterReading(app: Hono, daemon: Daemon): void {
   const queue = new HistoryQueue()
   app.get(ROUTES.clusters.path, (context) =>
@@ -33,7 +33,7 @@ export function addClusterReading(app: Hono, daemon: Daemon): void {
   })
 }
 
-/** Where there is only one it need not be named. */
+/** Returns the named cluster. The name may be omitted if only one cluster is configured. */
 function chosen(daemon: Daemon, name: string | undefined): SeenCluster | undefined {
   if (name !== undefined) return clusterNamed(daemon, name)
   const [first, second] = clustersNow(daemon)
@@ -69,8 +69,9 @@ export function addRebootReading(app: Hono, daemon: Daemon): void {
 const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /**
- * `GET /pve?target=`, as prometheus-pve-exporter takes it: `cluster=0` and `node=0` leave out a half, `module` is there
- * to choose credentials, which are ours to configure. Nothing is asked of Proxmox: this is what was read last.
+ * Adds `GET /pve?target=` with the parameters of prometheus-pve-exporter. `cluster=0` and `node=0` each omit a group of
+ * metrics. `module` is ignored, because the credentials come from the configuration. The route serves the last poll and
+ * never queries Proxmox.
  */
 export function addPve(app: Hono, daemon: Daemon): void {
   app.get('/pve', (context) => {

@@ -11,7 +11,7 @@ type Asked<T> = { readonly method: string; readonly path: string } & (
 )
 type Answered = GuestAnswer<object> | Promise<GuestAnswer<object>>
 
-/** The watchdogs of VMs, for whoever may open the socket. */
+/** Adds the socket routes for the watchdogs of VMs. */
 export function addGuestWatchdogs(app: Hono, daemon: Daemon): void {
   const add = <T>(route: Asked<T>, answer: (watchdogs: GuestWatchdogs, asked: T) => Answered) =>
     app.on(route.method, route.path, async (context) => {

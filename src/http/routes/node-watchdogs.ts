@@ -13,7 +13,7 @@ import type { NodeName, NodeWatchdogStatus, NodeWatchdogs, NodeWatchdogWork } fr
 import { bodyOf, errorAnswer, parse, routeAnswer } from '../answers.ts'
 import { futureOf, maybe, pastOf } from '../views/moments.ts'
 
-/** The audit and the watchdogs of nodes, for whoever may open the socket. */
+/** Adds the socket routes for the audit and for node watchdogs. */
 export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
     if (daemon.audit === undefined) return errorAnswer(context, 'unavailable', 'This watchdog cannot audit.')

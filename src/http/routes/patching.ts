@@ -12,7 +12,7 @@ export function addPatchingReading(app: Hono, daemon: Daemon): void {
   )
 }
 
-/** What Ansible's inventory script and plugins call. */
+/** Adds the routes that Ansible's inventory script and plugins call. */
 export function addPatching(app: Hono, daemon: Daemon): void {
   const serve = (answer: (context: Context, patching: Patching) => Promise<Response>) => async (context: Context) => {
     const patching = await daemon.patching?.()

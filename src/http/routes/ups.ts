@@ -11,7 +11,7 @@ export function addUps(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.ups.path, (context) => routeAnswer(context, 'ups', upsOf(daemon.state(), daemon.now())))
 }
 
-/** For whoever may open the socket, such as the NOTIFYCMD of an upsmon. */
+/** Adds the socket routes that poll or control a UPS. One of their callers is the NOTIFYCMD of upsmon. */
 export function addUpsAsking(app: Hono, daemon: Daemon): void {
   const control = () => daemon.upsControl?.()
   const none = (context: Context) => errorAnswer(context, 'not-found', 'No UPS is configured.')

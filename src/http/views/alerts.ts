@@ -64,7 +64,10 @@ export function silenceOf({ id, matchers, startsMs, endsMs, by, comment }: Silen
   return { id, matchers: [...matchers], started, ends: wallFuture(endsMs, now), by, comment }
 }
 
-/** Without `frozen` and `progress`: they are the notifier's own, and may be large. */
+/**
+ * Converts a delivery for the API. It omits `frozen` and `progress`, which are internal to the notifier and may be
+ * large.
+ */
 export function deliveryOf(delivery: Delivery, now: At): DeliveryView {
   const { id, channel, receiver, step, severity, state, attempts, plain, digest, lastError } = delivery
   const waits = state === 'queued' || state === 'sending'
@@ -123,7 +126,7 @@ export function briefOf(status: AlertingStatus, now: At): AlertingBrief {
   }
 }
 
-/** A good drill is the last one, too, until another was begun. */
+/** Returns the start time of the last successful drill, which may be the most recent drill or an earlier one. */
 export function lastGoodDrillMs({ drill, drillOkMs }: AlertingStatus): number | undefined {
   return drill?.ok === true ? drill.startedMs : drillOkMs
 }

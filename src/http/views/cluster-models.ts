@@ -6,18 +6,21 @@ import type { Daemon } from '../../ports/daemon.ts'
 
 export type SeenCluster = { readonly watch: ClusterWatch; readonly model: ClusterModel }
 
-/** Ages are right to this; a page and two scrapes that come together share one judgement. */
+/**
+ * A model is reused for this long, so that simultaneous page refreshes and scrapes share it. Ages are accurate to this
+ * interval.
+ */
 const GOOD_FOR_MS = 1_000
 
 const judged = new WeakMap<object, ClusterModel>()
 
-/** Every Proxmox cluster as of now, from what was read last: nothing is asked. */
+/** Returns the current model of every Proxmox cluster. It uses the last poll and sends no requests. */
 export function clustersNow(daemon: Daemon): readonly SeenCluster[] {
   const now = daemon.now()
   return (daemon.clusters?.() ?? []).map((watch) => ({ watch, model: modelOf(watch, now) }))
 }
 
-/** By our name for it, or the one that it calls itself. */
+/** Finds a cluster by its configured name, or by the name that Proxmox reports. */
 export function clusterNamed(daemon: Daemon, name: string): SeenCluster | undefined {
   const all = clustersNow(daemon)
   return all.find(({ model }) => model.cluster === name) ?? all.find(({ model }) => model.ownName === name)

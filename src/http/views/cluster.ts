@@ -6,7 +6,7 @@ import type { ReadError, Section } from '../../core/cluster/types.ts'
 import { clause, list } from '../../core/phrase.ts'
 import { maybe, wallPast } from './moments.ts'
 
-/** One cluster as the API shows it. What could not be read is missing, and listed in `notRead`. */
+/** Converts a cluster model for the API. Data that could not be read is omitted, and listed in `notRead`. */
 export function clusterOf(model: ClusterModel): Cluster {
   const cluster = factsOf(model)
   return { ...cluster, troubles: clusterTroubles(cluster, model) }
@@ -40,7 +40,7 @@ function factsOf(model: ClusterModel): Omit<Cluster, 'troubles'> {
   }
 }
 
-/** Undefined where there are not two views to compare. */
+/** Reports whether the nodes' views agree. Returns undefined if there are fewer than two views to compare. */
 export function viewsAgree({ agreement }: ClusterModel): boolean | undefined {
   const compared = Object.values(agreement.views).filter(
     ({ standing }) => standing === 'fresh' || standing === 'no-quorum',
@@ -102,7 +102,10 @@ function nodeOf(node: NodeModel, { agreement }: ClusterModel): ClusterNode {
   }
 }
 
-/** Undefined where the list could not be read: an empty one would say that everything is healthy. */
+/**
+ * Returns the number of pending updates, or undefined if the list could not be read. Zero would wrongly mean up to
+ * date.
+ */
 export function updatesPending({ updates }: NodeModel): number | undefined {
   return updates === undefined || updates.value.pendingUnknown === true ? undefined : updates.value.pending.length
 }
@@ -168,7 +171,10 @@ function guestOf(guest: GuestModel, { at }: ClusterModel): Guest {
   }
 }
 
-/** Whether somebody wants it to run: HA where that has it, else whether it starts with its node. */
+/**
+ * Reports whether a guest should be running. HA's requested state decides if HA manages the guest, and `onboot` decides
+ * otherwise.
+ */
 function shouldRun({ template, ha, onboot }: GuestModel): boolean | undefined {
   if (template) return false
   if (ha !== undefined && ha.requestState !== 'ignored') return (ha.requestState ?? ha.state) === 'started'
@@ -195,10 +201,10 @@ const critical = (sentence: string): Trouble => ({ severity: 'critical', sentenc
 const warning = (sentence: string): Trouble => ({ severity: 'warning', sentence })
 
 export const FULL_RATIO = 0.9
-/** More of a kind are counted, not named. */
+/** A list names at most this many items and counts the rest. */
 const MAX_NAMED = 4
 
-/** What is wrong with a cluster, the worst first. */
+/** Lists the problems of a cluster, with the most severe first. */
 function clusterTroubles(cluster: Omit<Cluster, 'troubles'>, model: ClusterModel): Trouble[] {
   const all = [
     ...quorumTroubles(cluster, model),
@@ -233,7 +239,7 @@ function quorumTroubles({ name, trusted, nodes, quorum }: Omit<Cluster, 'trouble
   const costly = nodes.filter(({ losingCostsQuorum }) => losingCostsQuorum === true).map((node) => node.name)
   const whose = costly.length === 0 ? '' : `: losing ${costly.join(' or ')} costs quorum`
   return [
-    // A cluster of one node never survives its loss, which is no news.
+    // A single node can never survive a failure, so that is not worth a warning.
     ...(survivesFailures === 0 && nodes.length > 1
       ? [warning(`Cluster ${name} cannot survive another failure${whose}.`)]
       : []),
@@ -264,7 +270,10 @@ function nodeTroubles({ name, trusted, nodes }: Omit<Cluster, 'troubles'>): Trou
   ])
 }
 
-/** A node that is cut off denies every other: that it has no quorum says so once. */
+/**
+ * Lists disagreements between views. An isolated node disagrees about every other member, so only its loss of quorum is
+ * reported.
+ */
 function viewTroubles({ agreement: { splitBrain, differences } }: ClusterModel): Trouble[] {
   const isCutOff = differences.some(({ about }) => about === 'quorum')
   const shown = differences.filter(({ about }) => !isCutOff || about !== 'membership')
@@ -321,7 +330,7 @@ function replicationTroubles({ replication }: Omit<Cluster, 'troubles'>): Troubl
   })
 }
 
-/** `a, b and c`, or `a, b, c, d and 3 more`. */
+/** Joins names as `a, b and c`, or as `a, b, c, d and 3 more` if there are many. */
 export function named(names: readonly string[]): string {
   if (names.length <= MAX_NAMED + 1) return list(names)
   return `${names.slice(0, MAX_NAMED).join(', ')} and ${names.length - MAX_NAMED} more`

@@ -7,7 +7,9 @@ import { createMetrics } from '../metrics/metrics.ts'
 import { hostReportOf } from './hosts.ts'
 import { statusOf } from './status.ts'
 
-/** Hosts with a strip each; `read` counts what is looked at of them, since time on a busy machine proves nothing. */
+/**
+ * Builds hosts with one strip each. `read` counts property accesses, because timing on a busy machine proves nothing.
+ */
 function siteOf(count: number) {
   let reads = 0
   const counted = <T extends object>(thing: T): T => {
@@ -37,7 +39,7 @@ it.each<[string, (daemon: FakeDaemon) => unknown]>([
   ['status', (daemon) => statusOf(daemon, [])],
   ['report of a host', (daemon) => hostReportOf(daemon, 'host-7')],
   ['scrape', (daemon) => createMetrics(daemon).scrape()],
-])('a %s takes work that grows with the site, not with its square', async (_, answer) => {
+])('the work for a %s grows linearly with the site, and not quadratically', async (_, answer) => {
   const workOf = async (count: number) => {
     const { daemon, reads } = siteOf(count)
     const before = reads()

@@ -3,7 +3,7 @@ import { largeViews } from '../../../test/faces/cluster-situation.ts'
 import { FakeCluster } from '../../../test/faces/fake-cluster.ts'
 import { serving } from '../../../test/faces/serving.ts'
 
-test('the history of a cluster covers more nodes than are asked at once', async ({ onTestFinished }) => {
+test('the history of a cluster covers more nodes than can be queried concurrently', async ({ onTestFinished }) => {
   const served = await serving()
   onTestFinished(() => served.close())
   const cluster = new FakeCluster(largeViews(20, 1))

@@ -17,7 +17,7 @@ type Member = { readonly name: string; readonly points: readonly Point[]; readon
 
 const HOUR_S = 3_600
 
-/** Asks Proxmox for what it kept, and makes lines of it. */
+/** Fetches round-robin data from Proxmox and converts it to time series. */
 export async function historyAnswer(
   { watch, model }: SeenCluster,
   query: HistoryQuery,
@@ -34,7 +34,7 @@ export async function historyAnswer(
   if (fromS >= toS) return { ok: false, code: 'bad-request', sentence: 'The time range is in the future.' }
   const { timeframe, reaches } = timeframeFor(fromS, nowS)
   const members: Member[] = []
-  // In batches, or a large cluster would be refused by its own queries.
+  // Query in batches, because a large cluster would otherwise exceed the limit on concurrent queries.
   for (let from = 0; from < target.members.length; from += MAX_ASKED_AT_ONCE) {
     const batch = target.members.slice(from, from + MAX_ASKED_AT_ONCE).map(async ({ name, id }): Promise<Member> => {
       const outcome = await queue.ask(watch, { target: id, timeframe, cf: query.cf }, now.monoMs)
@@ -68,7 +68,7 @@ function historyOf({ target, query, members, fromS, toS, timeframe, reaches, mod
   const inside = all.map((points) => within(points, fromS, toS, stepS ?? 0))
   const recipes = recipesFor(target.subject, query.metric) ?? []
   const lines = recipes.map((recipe) => lineOf(recipe, inside))
-  // What is asked of all that was kept shows whether the data begin later than the question.
+  // The unfiltered series show whether the data starts later than the requested range.
   const firstDataS = firstOf(recipes.map((recipe) => lineOf(recipe, all)))
   return {
     cluster: model.cluster,
@@ -107,19 +107,22 @@ function nothingLikeIt({ title, subject }: HistoryTarget, { metric }: HistoryQue
   return { ok: false, code: 'bad-request', sentence }
 }
 
-/** Whose data are asked for. A cluster is its nodes together. */
+/** The subject of a history query. For a cluster, the data of all its nodes is combined. */
 type HistoryTarget = {
-  /** `node/pve1`, `qemu/100`, `storage/pve1/local`, or `cluster`. */
+  /** An ID such as `node/pve1`, `qemu/100`, `storage/pve1/local` or `cluster`. */
   readonly id: string
   readonly title: string
   readonly subject: Subject
-  /** As Proxmox is asked, with the name of each for people. */
+  /** The resources to query, each with its Proxmox ID and its display name. */
   readonly members: readonly { readonly name: string; readonly id: string }[]
 }
 
 export type FoundTarget = Result<{ target: HistoryTarget }, CodedFailure<'no-such-target' | 'bad-request'>>
 
-/** By a node's name, a guest's number, id or name, or `storage/NODE/NAME`; the whole cluster without a name. */
+/**
+ * Finds a target by node name, by guest number, ID or name, or by `storage/NODE/NAME`. Without a name it returns the
+ * whole cluster.
+ */
 function findTarget(model: ClusterModel, given: string | undefined): FoundTarget {
   if (given === undefined) return cluster(model)
   const name = findName(namesIn(model), given) ?? given
@@ -169,8 +172,8 @@ const MAX_KEPT = 64
 const MAX_ASKED_AT_ONCE = 16
 
 /**
- * Between those who ask (anybody who reaches the port) and Proxmox: the same question within a quarter of a minute is
- * asked once, and no more than a few are under way, however many ask.
+ * Protects Proxmox from the clients of the port. It caches identical queries for 15 seconds and limits the number of
+ * queries in flight.
  */
 export class HistoryQueue {
   readonly #kept = new Map<string, Kept>()
@@ -179,7 +182,7 @@ export class HistoryQueue {
   ask(watch: ClusterWatch, query: ProxmoxQuery, monoMs: number): Promise<Points> {
     const key = [watch.cluster, query.target, query.timeframe, query.cf].join('\n')
     const known = this.#kept.get(key)
-    // After a reload it is another one of the same name.
+    // A reload replaces the watch with a new one of the same name, which invalidates the cache entry.
     if (known?.watch === watch && monoMs - known.atMs < GOOD_FOR_MS) return known.points
     if (this.#asked >= MAX_ASKED_AT_ONCE) {
       const sentence = `${MAX_ASKED_AT_ONCE} history queries are in progress, which is the limit: try again in a moment.`
@@ -193,7 +196,7 @@ export class HistoryQueue {
     return points
   }
 
-  /** The oldest goes first. A failure is asked again by the next one. */
+  /** Caches a result and evicts the oldest entries. Failures are removed, so that the next request retries. */
   #keep(key: string, kept: Kept): void {
     this.#kept.delete(key)
     this.#kept.set(key, kept)

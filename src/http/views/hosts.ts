@@ -11,7 +11,7 @@ import { operationsOf, outletsOf, requestOf } from './power.ts'
 
 const DAY_MS = 86_400_000
 
-/** What all views of one answer share, so that each part is worked out once. */
+/** The data that all views in one response share, so that each part is computed once. */
 export type Look = {
   readonly state: State
   readonly now: At
@@ -92,8 +92,8 @@ const targetsIn = derived(
 )
 
 /**
- * Whether anything lies ahead of a host. Explaining one asks every guard about every host of its cluster, which is too
- * much to do for thousands that are healthy.
+ * Reports whether a host is healthy with nothing pending. Such hosts are not explained, because evaluating every guard
+ * against the whole cluster is too slow for thousands of hosts.
  */
 export function isHealthy(host: string, { state }: Look): boolean {
   const known = state.hostsNow[host]
@@ -110,7 +110,7 @@ function probeOf(host: string, probe: HostPolicy['channels'][number], look: Look
   const stat = look.stats.get(statKey('host', host, probe.name))
   return {
     name: probe.name,
-    // What its last life proved may be less than what it can prove at best.
+    // The last reply may prove less than the probe can prove at best.
     proves: evidence?.says === 'life' ? evidence.proves : probe.proves,
     says: evidence?.says,
     detail: evidence?.detail,
@@ -120,7 +120,7 @@ function probeOf(host: string, probe: HostPolicy['channels'][number], look: Look
   }
 }
 
-/** Undefined for a host that is not watched. */
+/** Returns the report on a host, or undefined if the host is not monitored. */
 export function hostReportOf(daemon: Daemon, name: string): HostReport | undefined {
   const look = lookAt(daemon)
   const policy = look.state.policy.hosts.find((host) => host.name === name)

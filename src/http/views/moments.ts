@@ -1,7 +1,7 @@
 import type { Future, Past } from '../../api/values.ts'
 import { type At, elapsedMs } from '../../core/time.ts'
 
-/** The largest time that a Date can hold; a clock that says more is broken, and must not break an answer. */
+/** The largest time that a Date can hold. A clock beyond it is broken, but that must not make a response fail. */
 const MAX_WALL_MS = 8.64e15
 
 export function isoOf(wallMs: number): string {
@@ -15,7 +15,10 @@ export function pastOf(at: At, now: At): Past {
   return { at: isoOf(at.wallMs), agoMs: Math.max(0, elapsedMs(at, now)) }
 }
 
-/** How far away `due` is, by the monotonic clock within a boot, else by the wall clock; negative where it is overdue. */
+/**
+ * Returns the time until `due`, which is negative if it is overdue. It uses the monotonic clock within one boot, and
+ * the wall clock otherwise.
+ */
 export function leftMs(due: At, now: At): number {
   return due.bootId === now.bootId ? due.monoMs - now.monoMs : due.wallMs - now.wallMs
 }
@@ -24,7 +27,7 @@ export function futureOf(due: At, now: At): Future {
   return { at: isoOf(due.wallMs), inMs: leftMs(due, now) }
 }
 
-/** Of what is known by the wall clock alone, since it came from or goes to other machines. */
+/** Converts a time that has only a wall clock value, because it is exchanged with other machines. */
 export function wallPast(wallMs: number, now: At): Past {
   return { at: isoOf(wallMs), agoMs: Math.max(0, now.wallMs - wallMs) }
 }
@@ -33,7 +36,7 @@ export function wallFuture(wallMs: number, now: At): Future {
   return { at: isoOf(wallMs), inMs: wallMs - now.wallMs }
 }
 
-/** For optional fields: nothing stays nothing. */
+/** Applies `make` to an optional value, and passes undefined through. */
 export function maybe<From, To>(value: From | undefined, make: (value: From) => To): To | undefined {
   return value === undefined ? undefined : make(value)
 }

@@ -7,13 +7,13 @@ import type { State } from '../../core/state/types.ts'
 import { type At, later } from '../../core/time.ts'
 import { futureOf, leftMs, maybe, pastOf } from './moments.ts'
 
-/** Plain numbers, which most outlets have, are compared without loading collation data. */
+/** Most outlet names are plain numbers, which are compared without loading collation data. */
 const byNumber = (one: string, other: string) =>
   Number(one) - Number(other) || one.localeCompare(other, 'en', { numeric: true })
 
 type Feeding = { readonly host: HostPolicy; readonly level: number }
 
-/** Every outlet: the configured ones, those that feed a host, and those that the device itself shows. */
+/** Lists all outlets: those that are configured, those that power a host, and those that the device reports. */
 export function outletsOf(state: State, now: At): Outlet[] {
   const feeding = feedingOf(state)
   const outlets: Outlet[] = []
@@ -35,7 +35,7 @@ function feedingOf(state: State): Map<string, Feeding> {
   return feeding
 }
 
-/** What is being done with each outlet, by `DEVICE/OUTLET`. */
+/** Indexes the legs of the running power operations by `DEVICE/OUTLET`. */
 const legsIn = derived((operations: State['intents']) => {
   const legs = Object.values(operations).flatMap((operation: PowerOperation) =>
     operation.legs.map((leg: Leg) => ({ leg, owed: owesOn(operation, leg) })),
@@ -59,7 +59,7 @@ function outletOf(device: DevicePolicy, name: string, feeds: Feeding | undefined
   const reading = state.devicesNow[device.name]?.readings[name]
   const record = state.outlets[key]
   const legs = legsIn(state.intents).get(key) ?? []
-  // A meter that answers nonsense has not answered.
+  // An invalid meter reading is treated as missing.
   const watts = Number.isFinite(reading?.watts) ? reading?.watts : undefined
   const maxWatts = policy?.maxWatts
   return {
@@ -109,7 +109,7 @@ export function devicesOf(state: State, now: At): Device[] {
   })
 }
 
-/** We turned it off, it is to come back, and it is not verified on: the one thing that must never be forgotten. */
+/** Reports whether the watchdog turned the outlet off and still has to turn it on and verify that. */
 function owesOn(operation: PowerOperation, leg: Leg): boolean {
   return operation.kind !== 'off' && leg.offCommittedAt !== undefined && leg.step !== 'on'
 }
@@ -152,7 +152,10 @@ function armedTimer(leg: Leg): At | undefined {
   return leg.timerArmed === 'yes' ? leg.deviceTimerAt : undefined
 }
 
-/** Whichever is sooner: the hold from the OFF, or a whole hold from when this process first saw it. */
+/**
+ * Returns the end of the off time. It counts from the OFF or from when this process first saw the hold, whichever ends
+ * sooner.
+ */
 function holdEnd(operation: PowerOperation, now: At): At | undefined {
   const ends = [operation.allOffAt, operation.holdSeenAt]
     .filter((at) => at !== undefined)

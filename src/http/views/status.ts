@@ -13,7 +13,7 @@ import { isoOf, maybe, pastOf } from './moments.ts'
 import { devicesOf, operationsOf, requestOf } from './power.ts'
 import { upsOf } from './ups.ts'
 
-/** How many of the last events a status shows. */
+/** The number of recent events that the status includes. */
 export const STATUS_EVENTS = 10
 
 export function statusOf(daemon: Daemon, recent: readonly StoredEvent[]): Status {
@@ -88,7 +88,10 @@ export function healthOf(daemon: Daemon): Health {
   }
 }
 
-/** An alert path that cannot be asked must not take the health of the rest with it: that is when it is needed most. */
+/**
+ * Summarizes alerting, or returns undefined if that fails. The health report is needed most in that case, so it must
+ * not fail too.
+ */
 function alertingBrief(daemon: Daemon): Health['alerting'] {
   try {
     return maybe(daemon.alerting, (alerting) => briefOf(alerting.status(), daemon.now()))
@@ -97,12 +100,14 @@ function alertingBrief(daemon: Daemon): Health['alerting'] {
   }
 }
 
-/** Until the first round has spoken there is no reason to think otherwise. */
+/** Reports whether the state can be written. It is assumed to be writable until the first round shows otherwise. */
 export function storeWritable(daemon: Daemon): boolean {
   return daemon.state().roundNow.now?.storeOk !== false
 }
 
-/** What is wrong with hosts, power and clusters, the worst first: for whoever has one line to read. */
+/**
+ * Lists the problems with hosts, power and clusters. The most severe comes first, so that it can serve as a headline.
+ */
 function siteTroubles(daemon: Daemon, hosts: readonly Host[], look: Look): Trouble[] {
   const down = hosts.filter(({ verdict }) => verdict === 'down').map(({ name }) => name)
   return worstFirst([
@@ -158,7 +163,7 @@ function powerTroubles({ state, now }: Look): Trouble[] {
   ]
 }
 
-/** A host that is down is offline in its cluster, too: that is one piece of news. */
+/** Lists the problems of all clusters. A host that is already reported as down is not reported again as offline. */
 function inClusters(daemon: Daemon, down: readonly string[]): Trouble[] {
   const all = clustersNow(daemon)
   return all.flatMap(({ model }) => {

@@ -20,7 +20,7 @@ export function updatesOf(daemon: Daemon, now: At): Updates {
   }
 }
 
-/** The live run comes first, whatever the clock has done. */
+/** Returns the update runs, newest first. The active run always comes first, even if the clock has jumped. */
 export function newestRuns(state: State): UpdateRun[] {
   const endMs = ({ ended }: UpdateRun) => ended?.at.wallMs ?? Number.MAX_SAFE_INTEGER
   return Object.values(state.updateRuns).sort((a, b) => endMs(b) - endMs(a))
@@ -30,7 +30,7 @@ export function runStateOf(run: UpdateRun): UpdateRunAnswer['state'] {
   if (run.ended !== undefined) return run.abortedBy === undefined ? 'finished' : 'aborted'
   if (run.paused !== undefined) return hasStopped(run) ? 'stopped' : 'paused'
   if (run.abortedBy !== undefined) return 'aborting'
-  // Within a host it waits all the time, for a migration, dpkg or a boot: that is its work.
+  // Waiting for a migration, dpkg or a boot is part of updating a host, so it counts as running.
   return run.waiting !== undefined && currentHost(run)?.startedAt === undefined ? 'waiting' : 'running'
 }
 
@@ -61,7 +61,10 @@ function doing(run: UpdateRun): string {
   return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${lastAction.what.replace(/\.$/, '')}.`
 }
 
-/** The canary is no measure: its time includes the pause. */
+/**
+ * Estimates the remaining time from the finished hosts. The canary is excluded, because its time includes the pause
+ * after it.
+ */
 function leftMsOf({ hosts }: UpdateRun, canary: string | undefined, now: At): number | undefined {
   const times = hosts.flatMap((host) => (host.result === 'updated' && host.host !== canary ? (tookMs(host) ?? []) : []))
   if (times.length === 0) return undefined

@@ -4,19 +4,22 @@ import { session } from '../data/session.ts'
 import { Shared } from '../data/shared.ts'
 import { isDangerous, namesOf } from './catalog.ts'
 
-/** The action that the dialog is open for. */
+/** The action that the dialog currently shows. */
 export const proposed = new Shared<Action | undefined>(undefined)
 export const propose = (action: Action) => proposed.set(action)
 
-// On a phone, "back" is how one says no.
+// Navigation closes the dialog, because phone users cancel with the back button.
 route.subscribe(() => proposed.set(undefined))
 
-/** Whoever has not logged in yet sees the buttons, too: the dialog asks for the login. */
+/**
+ * Reports whether to show action buttons. Visitors who are not logged in see them too, and the dialog asks them to log
+ * in.
+ */
 export function offersActions(): boolean {
   return !isKiosk && session.value !== undefined && (session.value.mayAct || session.value.user === undefined)
 }
 
-/** Only opens the dialog: nothing on the page acts on one tap. */
+/** A button that opens the confirmation dialog. No action on the page runs on a single tap. */
 export function ActionButton({ action }: { action: Action }) {
   if (!offersActions()) return null
   return (

@@ -1,6 +1,6 @@
 import type { Action } from '../../api/page.ts'
 
-/** Whatever is held back from the page ends by itself unless the person says otherwise. */
+/** Pauses, maintenance, silences, disarming and power-offs from the page expire after an hour by default. */
 export const DEFAULT_FOR_MS = 3_600_000
 export const DEFAULT_REASON = 'by hand'
 
@@ -16,7 +16,7 @@ export function pausing(target: string): Action {
 
 export const POSTPONING = { order: 'postpone', forMs: 600_000 } as const satisfies Action
 
-/** The words on an action's buttons, and the title of its dialog. */
+/** Returns the button label and the dialog title of an action. */
 export function namesOf(action: Action): readonly [verb: string, title: string] {
   switch (action.order) {
     case 'switch':
@@ -73,7 +73,7 @@ export function isDangerous(action: Action): boolean {
     : action.order === 'disarm' || action.order === 'force-shutdown'
 }
 
-/** The field of an action that takes a person's own words. */
+/** The field of each action that holds the user's free-text note. */
 export const NOTE_FIELD: Partial<Record<Action['order'], 'reason' | 'comment'>> = {
   switch: 'reason',
   pause: 'reason',

@@ -17,7 +17,7 @@ const MAX_NOTE = 500
 
 const close = () => proposed.set(undefined)
 
-/** Every action takes this one way: log in, read what it will do, agree, read what came of it. */
+/** The dialog that every action goes through. The user logs in, reads the preview, confirms, and sees the result. */
 export function ActionDialog({ who }: { who: Session }) {
   const action = useShared(proposed)
   return action === undefined ? null : <Dialog action={action} who={who} />
@@ -30,10 +30,10 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
   useLayoutEffect(() => {
     const element = dialog.current
     element?.showModal()
-    // Closing, unlike removing, returns the focus to the button that opened it.
+    // Closing the dialog, unlike removing it, returns the focus to the button that opened it.
     return () => element?.close()
   }, [])
-  // Not on a field: a phone's keyboard would cover what has to be read first.
+  // Focus the title instead of a field, because a phone's keyboard would cover the preview.
   useLayoutEffect(() => title.current?.focus(), [who.mayAct, outcome === undefined])
 
   const send = async ({ path, body }: Preview['call']) => {
@@ -83,7 +83,7 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
   const [note, setNote] = useState('')
   const [typed, setTyped] = useState('')
   const [checking, setChecking] = useState(false)
-  /** Grows with each preview and when the dialog closes: only the answer to the latest counts. */
+  /** This counter increases with each preview and when the dialog closes, so that outdated responses are ignored. */
   const turn = useRef(0)
   const ask = async (about: Action) => {
     const mine = ++turn.current
@@ -111,7 +111,9 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
   const ready =
     shown?.of === action && !checking && obstacle === undefined && (name === undefined || typed.trim() === name)
 
-  /** The dialog may have been open for an hour. What is sent must be what the person has read. */
+  /**
+   * Preview again before sending, because the dialog may have been open for an hour and the effect may have changed.
+   */
   const confirm = async (event: Event) => {
     event.preventDefault()
     if (!ready) return

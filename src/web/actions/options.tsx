@@ -13,7 +13,7 @@ const DURATIONS: Options<number> = [
   [168 * HOUR_MS, '1 week'],
 ]
 const DELAYS: Options<number> = [5, 10, 15, 30, 60].map((minutes) => [minutes * 60_000, `${minutes} minutes`])
-/** Each outlasts the time for which an order is left pending: see `send` in dialog.tsx. */
+/** Each off time is longer than the request timeout of a switch order. See `send` in dialog.tsx for the reason. */
 const HOLDS: Options<number> = [
   [0, 'the default'],
   [30_000, '30 seconds'],
@@ -21,10 +21,13 @@ const HOLDS: Options<number> = [
   [600_000, '10 minutes'],
 ]
 
-/** `refusal`: the code that the action is refused with. Protection can be overridden only once it has objected. */
+/**
+ * `refusal` is the code with which the action was refused. The option to override protection appears only after such a
+ * refusal.
+ */
 type Props = { action: Action; set: (action: Action) => void; refusal?: string }
 
-/** What can be chosen about an action: the flags of its command. */
+/** Renders the options of an action, which correspond to the flags of its command. */
 export function ActionOptions({ action, set, refusal }: Props) {
   switch (action.order) {
     case 'switch':

@@ -5,7 +5,7 @@ import type { RehearsedPart } from '../../api/ups.ts'
 import { plannedGuests, plannedTitle, planVerdict } from '../../api/words/updates.ts'
 import type { Reply } from '../data/call.ts'
 
-/** What the changing calls answer: an order, a drill, a rehearsal, a plan. */
+/** The response to an action: the result of an order, a drill, a rehearsal or an update plan. */
 export type Answer =
   | { readonly ok: boolean; readonly sentence: string }
   | { readonly legs: readonly DrillLeg[] }
@@ -16,7 +16,7 @@ const REHEARSED = { ok: 'ok', hint: 'warning', failed: 'critical' } as const
 
 export function outcomeOf(reply: Reply<Answer>): readonly Remark[] {
   if (!reply.ok) {
-    // Ambiguous is not failed: whoever believed that it had failed would cut the power a second time.
+    // An unknown outcome is not shown as a failure, because the user might then cut the power a second time.
     return reply.code === 'no-reply' || reply.code === 'internal'
       ? [
           {
@@ -48,7 +48,7 @@ function planRemarks(plan: UpdatePlan): readonly Remark[] {
   ]
 }
 
-/** Failures first: one of them must not hide below a screenful of successes. */
+/** Lists the results of a rehearsal. Failures come first, so that none is hidden below a screenful of successes. */
 function partRemarks(parts: readonly RehearsedPart[]): readonly Remark[] {
   return (['failed', 'hint', 'ok'] as const).flatMap((result) =>
     parts

@@ -1,6 +1,9 @@
 import { type CodedFailure, failure, type Result } from '../../core/result.ts'
 
-/** Its code is one of the API's, or `no-reply`: then a POST may or may not have been carried out. */
+/**
+ * The result of an API request. A failure has an API error code, or `no-reply` if it is unknown whether a POST was
+ * carried out.
+ */
 export type Reply<Value> = Result<{ value: Value }, CodedFailure>
 
 type Options = {
@@ -11,18 +14,18 @@ type Options = {
 }
 
 const TIMEOUT_MS = 15_000
-/** For calls that wait for other systems: an audit, a drill, a look into a node. */
+/** The timeout for requests that wait for other systems, such as an audit, a drill or the inspection of a node. */
 export const SLOW_TIMEOUT_MS = 180_000
 
-/** A path of the API as seen from the page, which a proxy may serve under a path of its own. */
+/** Makes an API path relative, because a proxy may serve the page under a sub-path. */
 export const relative = (path: string) => `.${path}`
 
-/** A template tag for paths: names in them are escaped. */
+/** A template tag that URL-encodes the values interpolated into a path. */
 export function path(parts: TemplateStringsArray, ...names: readonly (string | number)[]): string {
   return String.raw(parts, ...names.map(encodeURIComponent))
 }
 
-/** A GET, or with a body a POST. Never throws and never repeats a request. */
+/** Sends a GET, or a POST if there is a body. It never throws and never retries. */
 export async function call<Value>(
   to: string,
   { body, csrf = '', timeoutMs = TIMEOUT_MS, signal }: Options = {},

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { HEARTBEAT_MS } from '../../api/page.ts'
 
-// What takes too long in a real browser, or cannot be made to happen there, on virtual time. The rest: test/page/.
+// These tests use virtual time for cases that are too slow or impossible in a real browser. The others are in
+// test/page/.
 
 beforeEach(() => {
   vi.useFakeTimers()
@@ -57,7 +58,7 @@ async function openPage() {
   return { page, watchdog, streams, send, hide, reload }
 }
 
-test('a stream that keeps time is never polled beside, and leaves no timers behind', async () => {
+test('the page does not poll while its stream is on time, and leaves no timers behind', async () => {
   const { page, watchdog, send } = await openPage()
   for (let beat = 0; beat < 100; beat += 1) {
     await vi.advanceTimersByTimeAsync(HEARTBEAT_MS)
@@ -67,7 +68,7 @@ test('a stream that keeps time is never polled beside, and leaves no timers behi
   expect([watchdog.polls, vi.getTimerCount()]).toEqual([1, 1])
 })
 
-test('a stream that falls behind little by little gives way to polling, and is tried again later', async () => {
+test('a stream that gradually falls behind is replaced by polling, and is retried later', async () => {
   const { page, streams, send } = await openPage()
   for (const lagMs of [500, 1000, 1500, 2000]) {
     await vi.advanceTimersByTimeAsync(HEARTBEAT_MS + 500)
@@ -80,7 +81,7 @@ test('a stream that falls behind little by little gives way to polling, and is t
   expect(streams.size).toBe(1)
 })
 
-test('a connection that hangs without an error is stale after five seconds, and mends itself', async () => {
+test('a connection that hangs without an error is stale after five seconds, and then recovers', async () => {
   const { page, watchdog } = await openPage()
   watchdog.hangs = true
   await vi.advanceTimersByTimeAsync(5_001)
@@ -90,7 +91,7 @@ test('a connection that hangs without an error is stale after five seconds, and 
   expect(page.isStale()).toBe(false)
 })
 
-test('a phone that slept, its timers stopped, knows on waking that what it shows is old', async () => {
+test('a phone that wakes from sleep with stopped timers marks its data as stale', async () => {
   const { page } = await openPage()
   vi.setSystemTime(Date.now() + 8 * 3_600_000)
   expect([page.isStale(), page.ageMs()]).toEqual([true, 8 * 3_600_000])
@@ -106,7 +107,7 @@ test('a hidden tab holds no connection, and catches up when it is shown', async 
   expect([streams.size, page.isStale()]).toEqual([1, false])
 })
 
-test('a page that may no longer read forgets what it knew, and comes back when it may again', async () => {
+test('a page that loses read access discards its data, and reconnects when access returns', async () => {
   const { page, watchdog, streams } = await openPage()
   watchdog.mayRead = false
   for (const stream of streams) stream.onerror?.()
@@ -117,7 +118,7 @@ test('a page that may no longer read forgets what it knew, and comes back when i
   expect(page.live.value.overview).toBeDefined()
 })
 
-test('the page reloads when the watchdog was upgraded under it', async () => {
+test('the page reloads after the watchdog is upgraded', async () => {
   const { watchdog, send, reload } = await openPage()
   expect(reload).not.toHaveBeenCalled()
   watchdog.version = '1.1.0'

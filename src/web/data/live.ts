@@ -13,27 +13,30 @@ import { isDenied, refreshSession, session } from './session.ts'
 import { Shared } from './shared.ts'
 
 const POLL_MS = 1_000
-/** A stream that is this far behind is being buffered, or is dead. */
+/** A stream that lags by this much is either being buffered or dead. */
 const MAX_LAG_MS = 1_500
-/** Long enough for a poll to stand in for a stream that has fallen behind. */
+/** Data counts as stale after this time, which is long enough for a poll to replace a lagging stream. */
 const STALE_AFTER_MS = HEARTBEAT_MS + 2 * MAX_LAG_MS
 const RETRY_STREAM_MS = 30_000
 
-/** `problem`: why the last request for the overview failed. */
+/** The current overview. `problem` is the reason why the last request for it failed. */
 export const live = new Shared<{ readonly overview?: Overview; readonly problem?: string }>({})
 
 let last:
   | { readonly version: string; readonly now: Moment; readonly wallMs: number; readonly monotonicMs: number }
   | undefined
 
-/** The age of what is shown. By both clocks: one stops while a phone sleeps, the other can be set back. */
+/**
+ * Returns the age of the displayed data. It uses both clocks, because the monotonic one stops while a phone sleeps and
+ * the wall clock can be set back.
+ */
 export function ageMs(): number {
   return last === undefined ? 0 : Math.max(performance.now() - last.monotonicMs, Date.now() - last.wallMs)
 }
 
 export const isStale = () => live.value.problem !== undefined || ageMs() > STALE_AFTER_MS
 
-/** The time on the watchdog's clock, whatever this device's clock says. */
+/** Returns the current time on the watchdog's clock, regardless of this device's clock. */
 export const now = (): Moment => (last?.now ?? 0) + ageMs()
 
 export const ageOf = (moment: Moment) => span(now() - moment)
@@ -43,8 +46,8 @@ export function withCountdown({ sentence, due }: Sentence): string {
 }
 
 /**
- * Keeps `live` current while the page is in sight. A hidden tab lets go: a browser allows six connections to a server,
- * and each notification that is opened is one more tab.
+ * Keeps `live` up to date while the page is visible. A hidden tab disconnects, because a browser allows only six
+ * connections per server and each opened notification adds a tab.
  */
 export function stayConnected(): void {
   let following: AbortController | undefined
@@ -71,17 +74,18 @@ export function stayConnected(): void {
   wake()
 }
 
-/** A wall display has nobody to reload it once the configuration lets it in. */
+/** Polls the session until access is granted, because a wall display has no user to reload it. */
 async function awaitAccess(signal: AbortSignal): Promise<void> {
   for (await sleep(RETRY_STREAM_MS); !signal.aborted; await sleep(RETRY_STREAM_MS)) await refreshSession()
 }
 
-/** Polls and streams by turns, never both: each update builds on the one before. */
+/** Alternates between polling and streaming. They never overlap, because each update builds on the previous one. */
 async function follow(signal: AbortSignal): Promise<void> {
   let streamAtMs = 0
   while (!signal.aborted) {
     const pause = sleep(POLL_MS)
-    // A request on a dead connection is given up early. The next gets longer, in case the link is merely slow.
+    // The first request times out early in case the connection is dead. The next one gets longer in case the link is
+    // only slow.
     const timeoutMs = last !== undefined && live.value.problem === undefined ? STALE_AFTER_MS : undefined
     const reply = await call<Update>(sinceLast(PAGE_PATHS.overview), { signal, timeoutMs })
     if (isDenied(reply)) await refreshSession()
@@ -103,7 +107,10 @@ async function follow(signal: AbortSignal): Promise<void> {
 
 type Ending = 'closed' | 'unusable' | 'aborted'
 
-/** Takes updates for as long as they arrive in time. `opened` comes from a poll, which no proxy holds back. */
+/**
+ * Applies streamed updates for as long as they arrive on time. `opened` is the server time from a poll, which proxies
+ * do not buffer.
+ */
 function stream(opened: Moment, signal: AbortSignal): Promise<Ending> {
   return new Promise((resolve) => {
     const offsetMs = opened - performance.now()
@@ -133,7 +140,7 @@ function stream(opened: Moment, signal: AbortSignal): Promise<Ending> {
 function take(update: Update): void {
   const before = live.value.overview
   const overview = applyUpdate(before, update)
-  // This script understands only the version that served it.
+  // Reload after an upgrade, because this script works only with the version that served it.
   if (before !== undefined && before.watchdog.version !== overview.watchdog.version) return location.reload()
   last = { version: update.version, now: update.now, wallMs: Date.now(), monotonicMs: performance.now() }
   live.set({ overview })

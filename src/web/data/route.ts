@@ -1,9 +1,11 @@
 import { Shared } from './shared.ts'
 
-/** A wall display: large, and with nothing that acts. */
+/** True in wall display mode, which uses larger text and offers no actions. */
 export const isKiosk = new URLSearchParams(location.search).has('kiosk')
 
-/** `#/SCREEN/ID`. It is in the hash, so that the page works under any path of a proxy. */
+/**
+ * A location of the form `#/SCREEN/ID`. It is kept in the URL fragment, so that the page works under any proxy path.
+ */
 export type Route = { readonly screen: string; readonly id: string }
 
 export const route = new Shared(current())

@@ -4,20 +4,23 @@ import { Shared } from './shared.ts'
 
 export const SESSION_PATH = '/api/v1/session'
 
-/** Undefined until the watchdog has answered. */
+/** The current session. It is undefined until the watchdog has responded. */
 export const session = new Shared<Session | undefined>(undefined)
 
-/** Counts logins and logouts, so that an answer from before one cannot undo it. */
+/** Counts logins and logouts, so that a response from before one of them cannot undo it. */
 let changes = 0
 
 export async function refreshSession(): Promise<void> {
   const before = changes
   const reply = await call<Session>(SESSION_PATH)
-  // The server gives a problem only once.
+  // The server reports a login problem only once, so the previous one is kept.
   if (reply.ok && before === changes) session.set({ problem: session.value?.problem, ...reply.value })
 }
 
-/** A POST as whoever is logged in. If the login has ended or changed in another tab, the page learns of it here. */
+/**
+ * Sends a POST as the current user. If it is denied, the session is refreshed, because the login may have ended or
+ * changed in another tab.
+ */
 export async function post<Value>(path: string, body: object, timeoutMs?: number): Promise<Reply<Value>> {
   const reply = await call<Value>(path, { body, timeoutMs, csrf: session.value?.csrf })
   if (isDenied(reply)) await refreshSession()

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 
-/** A value that lives outside the components, and lets them know when it changes. */
+/** An observable value that lives outside the components and notifies them when it changes. */
 export class Shared<Value> {
   #value: Value
   readonly #listeners = new Set<() => void>()

@@ -7,7 +7,10 @@ import { ageMs, ageOf, isStale, live, now } from '../data/live.ts'
 import { Icon } from '../parts/icon.tsx'
 import { Words } from '../parts/words.tsx'
 
-/** Above everything: whoever sees this cannot count on being woken. */
+/**
+ * Warns that notifications are not being delivered. It is shown at the very top, because the user cannot rely on being
+ * alerted.
+ */
 export function UndeliveredBanner({ remarks }: { remarks: readonly Remark[] }) {
   if (remarks.length === 0) return null
   return (
@@ -17,7 +20,7 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly Remark[] }) {
     >
       <Icon name="bell" />
       <p>
-        {/* The sentences hold ages, and would be announced again each second. */}
+        {/* Only this label is announced, because the sentences contain ages and would be read out again every second. */}
         <span class="unseen" role="alert">
           Notification trouble:{' '}
         </span>
@@ -27,7 +30,7 @@ export function UndeliveredBanner({ remarks }: { remarks: readonly Remark[] }) {
   )
 }
 
-/** Says that what is shown is old, and how old. */
+/** Warns that the displayed data is out of date, and shows its age. */
 export function ConnectionBanner() {
   const { overview, problem } = live.value
   const lost = isStale()

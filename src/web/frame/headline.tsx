@@ -5,7 +5,10 @@ import { linkTo } from '../data/route.ts'
 import { Icon } from '../parts/icon.tsx'
 import { Words } from '../parts/words.tsx'
 
-/** One sentence, one colour, one sign. `brief`: above a screen that has a heading of its own. */
+/**
+ * Shows the overall state as one sentence with a colour and an icon. `brief` selects the compact form for screens that
+ * have their own heading.
+ */
 export function Headline({
   tone,
   sentence,
@@ -32,7 +35,10 @@ export function Headline({
   )
 }
 
-/** Reads a new headline out, but not one in which only an age or a charge has moved on: that would never stop. */
+/**
+ * Announces a new headline to screen readers. Changes to an age or a battery charge are ignored, because they happen
+ * constantly.
+ */
 export function Announcement({ tone, sentence }: Overview['headline']) {
   const gist = sentence.replace(/\b(?:[\d.]+ ?(?:%|min|[dhms](?![a-z])) ?)+/g, '')
   return (

@@ -20,7 +20,7 @@ import { ConnectionBanner, PowerFailureBanner, UndeliveredBanner } from './banne
 import { Announcement, Headline } from './headline.tsx'
 import { TopBar } from './top-bar.tsx'
 
-/** Everything is drawn from here: on each update, and each second for the ages and countdowns. */
+/** The root component. It renders on each update, and once a second for ages and countdowns. */
 export function Page() {
   const { overview } = useShared(live)
   const who = useShared(session)
@@ -30,11 +30,11 @@ export function Page() {
   const [, tick] = useState({})
   const [painted, setPainted] = useState(false)
   const stale = isStale()
-  // A hidden tab is not kept current, so its title claims nothing.
+  // A hidden tab is not kept up to date, so its title shows no status.
   const title = dotted(!document.hidden && (stale ? 'No connection' : overview?.headline.sentence), 'Proxmox Watchdog')
   const needsLogin = who !== undefined && (!who.mayRead || where.screen === 'login')
 
-  // The headline is painted a frame before the rest, which takes a slow phone a while.
+  // The headline is painted one frame before the rest, which is slow to render on a phone.
   useEffect(() => setPainted(overview !== undefined), [overview !== undefined])
   useEffect(() => {
     const timer = setInterval(() => document.hidden || tick({}), 1000)
@@ -88,7 +88,7 @@ export function Page() {
   )
 }
 
-/** A screen that fails must not freeze the headline above it. */
+/** Renders the current screen inside an error boundary, so that a failing screen cannot freeze the headline. */
 function Screen({ screen, id, overview }: Route & { overview: Overview }) {
   const [error] = useErrorBoundary(reportError)
   if (error)

@@ -10,7 +10,7 @@ const MODES = {
   'dry-run': { label: 'Dry-run', tone: 'warning', icon: 'eye' },
 } as const
 
-/** Stays in sight, and with it whether the watchdog would act. */
+/** The navigation bar. It stays visible while scrolling, so the user can always see whether the watchdog is armed. */
 export function TopBar({ overview }: { overview?: Overview }) {
   const mode = overview && MODES[overview.mode.state]
   return (

@@ -6,10 +6,10 @@ import { Remarks } from '../parts/words.tsx'
 
 const STORAGES_IN_SIGHT = 3
 
-/** `said`: what stands at the top of the page already. */
+/** Shows one cluster. `said` lists the problems that the top of the page already shows, which the card omits. */
 export function ClusterCard({ cluster, said }: { cluster: ClusterRow; said: readonly Remark[] }) {
   const { id, quorum, nodes, storages, trusted } = cluster
-  // The margin is the news only while there is quorum.
+  // The margin is highlighted only while the cluster has quorum.
   const [votes, margin] = trusted ? quorum.sentence.split(/; (?=[^;]*$)/) : [quorum.sentence]
   const inSight = storages.filter(
     ({ tone }, index) => index < STORAGES_IN_SIGHT || tone === 'warning' || tone === 'critical',

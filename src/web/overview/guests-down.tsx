@@ -3,7 +3,7 @@ import { linkTo } from '../data/route.ts'
 import { Card } from '../parts/card.tsx'
 import { Signed } from '../parts/tone.tsx'
 
-/** After a power failure they may all be down, and the hosts below matter more. */
+/** The list is limited, because all guests may be down after a power failure and the hosts below it matter more. */
 const MAX_GUESTS = 10
 
 export function GuestsDown({ guests }: { guests: readonly GuestRow[] }) {

@@ -81,7 +81,7 @@ export function HostState({ host }: { host: HostRow }) {
   )
 }
 
-/** The worse a round, the taller its mark: the bar reads without colour, too. */
+/** A worse round gets a taller mark, so that the bar can be read without colour. */
 const MARKS = [
   [ANSWER.unknown, 'unknown', 6],
   [ANSWER.all, 'ok', 6],
@@ -89,7 +89,7 @@ const MARKS = [
   [ANSWER.none, 'critical', 10],
 ] as const
 
-/** One mark a round, the newest on the right. */
+/** Draws one mark for each probe round, with the newest on the right. */
 export function HistoryBar({ answers }: { answers: string }) {
   return useMemo(() => drawBar(answers), [answers])
 }

@@ -12,13 +12,13 @@ import { Recovery } from './recovery.tsx'
 import { isUpdating, PatchingCard, UpdatesCard } from './updates.tsx'
 import { UpsCard } from './ups.tsx'
 
-/** In a storm, more than these would push the hosts out of sight. */
+/** During an alert storm, a longer list would push the hosts off the screen. */
 const MAX_ALERTS = 5
 const MAX_EVENTS = 5
-/** A longer list goes last, or a phone would have to scroll past it to reach Pause. */
+/** A longer host list is moved to the end, so that phone users need not scroll past it to reach Pause. */
 const MAX_HOSTS_ON_TOP = 40
 
-/** Everything that needs no click, failures first. */
+/** The main screen, which shows the whole site with failures first. */
 export function OverviewScreen({ overview }: { overview: Overview }) {
   const { troubles, alerts, firing, guestsDown, hosts, devices, clusters, ups, events, mode, requests } = overview
   const { updates, patching } = overview
@@ -61,7 +61,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
     </Card>
   )
 
-  // Nobody scrolls a wall display, so each kind of thing starts at the top.
+  // A wall display cannot be scrolled, so each group gets its own column.
   if (isKiosk) {
     return (
       <div class="wall">

@@ -7,7 +7,10 @@ import { Card } from '../parts/card.tsx'
 import { Note } from '../parts/tone.tsx'
 import { dotted, Words } from '../parts/words.tsx'
 
-/** A site with a BMC in each host has as many devices as hosts. Those in trouble come first. */
+/**
+ * The list is paged, because a site with a BMC in each host has as many devices as hosts. Devices with problems come
+ * first.
+ */
 const DEVICES_AT_ONCE = 12
 
 export function PowerStrips({ devices }: { devices: readonly DeviceRow[] }) {

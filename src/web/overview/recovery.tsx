@@ -5,7 +5,7 @@ import { Card } from '../parts/card.tsx'
 import { LongList } from '../parts/long-list.tsx'
 import { Words } from '../parts/words.tsx'
 
-/** Whether the watchdog would act, and what people have asked of it. */
+/** Shows whether automatic recovery is armed, and the active operator requests. */
 export function Recovery({ mode, requests }: Pick<Overview, 'mode' | 'requests'>) {
   return (
     <Card

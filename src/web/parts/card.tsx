@@ -22,7 +22,7 @@ export function Card({
   )
 }
 
-/** Names and their values. Rows without a value are left out. */
+/** Renders a list of names and values. Rows without a value are omitted. */
 export function Facts({ rows }: { rows: readonly (readonly [string, ComponentChildren])[] }) {
   return (
     <dl class="facts">

@@ -18,15 +18,15 @@ export type Fetch<Value> = {
 }
 
 type Options = {
-  /** Without it, it is fetched once. */
+  /** The refresh interval. Without it, the data is fetched once. */
   readonly everyMs?: number
-  /** It is also fetched whenever this changes. */
+  /** The data is also fetched again whenever this value changes. */
   readonly on?: unknown
-  /** The watchdog has to ask other systems first. */
+  /** Selects the long timeout, for routes in which the watchdog queries other systems. */
   readonly slow?: boolean
 }
 
-/** Details that are not in the overview. One request at a time, and none while the tab is hidden. */
+/** Fetches details that are not in the overview. It sends one request at a time, and none while the tab is hidden. */
 export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {}): Fetch<Value> {
   const [state, setState] = useState<Omit<Fetch<Value>, 'again'> & { path: string }>({ path })
   const again = useRef(() => {})
@@ -66,7 +66,10 @@ export function useFetch<Value>(path: string, { everyMs, on, slow }: Options = {
   return { ...(state.path === path ? state : {}), again: () => again.current() }
 }
 
-/** What was fetched, or why it is not there. What could not be refreshed stays, and says how old it is. */
+/**
+ * Renders fetched data, or the reason why it is missing. If a refresh fails, the old data stays and is labelled with
+ * its age.
+ */
 export function Fetched<Value>({
   from: { value, at, problem, needsLogin },
   children,

@@ -4,7 +4,7 @@ import { useId } from 'preact/hooks'
 type Field<Value> = { label: ComponentChildren; value: Value; set: (value: Value) => void }
 type Extras = Pick<InputHTMLAttributes, 'name' | 'autocomplete' | 'required' | 'maxLength' | 'placeholder'>
 
-/** What is typed here is mostly names, which a phone must not correct or capitalize. */
+/** A text input. It turns off spell checking and capitalization, because users mostly type names into it. */
 export function TextField({ label, value, set, secret, ...extras }: Field<string> & Extras & { secret?: boolean }) {
   const kind = secret ? ({ type: 'password' } as const) : ({ type: 'text' } as const)
   return (
@@ -59,7 +59,7 @@ export function Checkbox({ label, value, set }: Field<boolean>) {
   )
 }
 
-/** Whether every word of a search occurs in one of the texts. */
+/** Reports whether every word of a search occurs in at least one of the texts. */
 export function matches(search: string, ...texts: readonly (string | undefined)[]): boolean {
   if (search === '') return true
   const all = texts.join(' ').toLowerCase()

@@ -1,6 +1,6 @@
 const RING = 'M12 2a10 10 0 1 0 0 20a10 10 0 0 0 0-20'
 
-/** Each state has a shape of its own, so that none depends on colour. */
+/** Each state has its own shape, so that states can be distinguished without colour. */
 const PATHS = {
   ok: `${RING}M8 12.5l3 3 5-6`,
   warning: 'M12 3 2 20.5h20zM12 10v4M12 17.2v.1',
@@ -20,7 +20,7 @@ const PATHS = {
 
 export type IconName = keyof typeof PATHS
 
-/** Decoration: the words beside it say the same. */
+/** A decorative icon. It is hidden from screen readers, because the adjacent text has the same meaning. */
 export function Icon({ name }: { name: IconName }) {
   return (
     <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">

@@ -2,13 +2,16 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 
 const ROWS_IN_BLOCK = 4
-/** Up to here every row is drawn, so that the browser's own search finds it. */
+/** This many rows are always rendered, so that the browser's search finds them. */
 const ALWAYS_DRAWN = 40
 const ESTIMATED_ROW_PX = 64
 
 type Props<Item> = { items: readonly Item[]; row: (item: Item) => ComponentChildren }
 
-/** A list that draws only the rows near the screen, so that a thousand cost no more than a hundred. `row` returns an `li`. */
+/**
+ * A list that renders only the rows near the viewport, so that a thousand rows cost no more than a hundred. `row` must
+ * return an `li`.
+ */
 export function LongList<Item>({ items, row }: Props<Item>) {
   const blocks = []
   for (let start = ALWAYS_DRAWN; start < items.length; start += ROWS_IN_BLOCK) {
@@ -23,7 +26,7 @@ export function LongList<Item>({ items, row }: Props<Item>) {
 }
 
 const setters = new WeakMap<Element, (emptyPx: number | undefined) => void>()
-/** One for all blocks: each observer costs time in every frame. */
+/** All blocks share one observer, because each observer costs time in every frame. */
 const observer = new IntersectionObserver(
   (entries) => {
     for (const { isIntersecting, target, boundingClientRect } of entries) {
@@ -36,7 +39,7 @@ const observer = new IntersectionObserver(
 
 function Block<Item>({ items, row }: Props<Item>) {
   const list = useRef<HTMLUListElement>(null)
-  /** The room that it keeps while it is not drawn. */
+  /** The height that the block reserves while its rows are not rendered. */
   const [emptyPx, setEmptyPx] = useState<number | undefined>(items.length * ESTIMATED_ROW_PX)
   useEffect(() => {
     const element = list.current

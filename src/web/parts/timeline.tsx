@@ -17,7 +17,7 @@ export function Timeline({ entries }: { entries: readonly (Entry & { readonly wh
   )
 }
 
-/** What happened, day by day in the reader's time zone, in the order given. */
+/** Renders a timeline grouped by day in the browser's time zone, keeping the given order. */
 export function DatedTimeline({ entries }: { entries: readonly (Entry & { readonly at: string })[] }) {
   const days = Map.groupBy(entries, ({ at }) => localTime(at).slice(0, 10))
   return (

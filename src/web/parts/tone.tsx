@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { Icon } from './icon.tsx'
 
-/** How good or bad something is. It names both a colour in styles/colours.css and a sign. */
+/** The severity of a displayed item. It selects both a colour in styles/colours.css and an icon. */
 export type Tone = 'ok' | 'info' | 'warning' | 'critical' | 'unknown'
 
 export const SEVERITY_TONE = {
@@ -18,7 +18,7 @@ export function Badge({ tone, children }: Props) {
   return <span class={`badge ${tone}`}>{children}</span>
 }
 
-/** Text with a sign beside it. */
+/** Renders text with a status icon beside it. */
 export function Signed({ tone, children }: Props) {
   return (
     <div class={`signed ${tone}`}>
@@ -28,7 +28,7 @@ export function Signed({ tone, children }: Props) {
   )
 }
 
-/** The same on a coloured ground, for what must not be overlooked. */
+/** Renders text with a status icon on a coloured background, for messages that must not be overlooked. */
 export function Note({ tone, children }: Props) {
   return (
     <div class={`note ${tone}`}>
@@ -37,7 +37,9 @@ export function Note({ tone, children }: Props) {
   )
 }
 
-/** A bar that is filled from 0 to 1. Decoration: the number stands beside it. */
+/**
+ * A bar that shows a ratio from 0 to 1. It is hidden from screen readers, because the number is displayed next to it.
+ */
 export function Meter({ tone, ratio }: { tone: Tone; ratio: number }) {
   return (
     <svg class={`meter ${tone}`} aria-hidden="true">

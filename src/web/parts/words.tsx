@@ -1,7 +1,7 @@
 import type { Remark } from '../../api/page.ts'
 import { Signed } from './tone.tsx'
 
-/** A sentence of the command line, with its `commands` set as code. Nothing in it is ever read as markup. */
+/** Renders a sentence with its `commands` formatted as code. The text is never interpreted as HTML. */
 export function Words({ text }: { text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</>
 }
@@ -32,7 +32,7 @@ export function Sentences({ of }: { of: readonly string[] }) {
   )
 }
 
-/** `a · b`, of those that are there. */
+/** Joins the non-empty parts with a middle dot, as in `a · b`. */
 export function dotted(...parts: readonly (string | false | undefined)[]): string {
   return parts.filter(Boolean).join(' · ')
 }

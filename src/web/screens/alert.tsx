@@ -28,7 +28,7 @@ const DELIVERY_TONE = {
   dead: 'critical',
 } as const
 
-/** The card that a notification links to. */
+/** The detail screen of an alert, which notifications link to. */
 export function AlertScreen({ id, overview }: { id: string; overview: Overview }) {
   const report = useFetch<AlertReport>(path`/api/v1/alerts/${id}`, {
     everyMs: 2_000,
@@ -103,7 +103,7 @@ function Summary({ report, overview }: { report: AlertReport; overview: Overview
           </a>
         )}
       </div>
-      {/* The sender of the alert chose this address, so only a web address becomes a link. */}
+      {/* The sender of the alert controls this address, so it becomes a link only if it is HTTP or HTTPS. */}
       {link && (
         <p class="dim">
           Source:{' '}

@@ -6,7 +6,7 @@ import { Fetched, useFetch } from '../parts/fetched.tsx'
 import { Badge } from '../parts/tone.tsx'
 import { Words } from '../parts/words.tsx'
 
-/** An audit looks into every node, so it runs when asked and not on a timer. */
+/** The audit screen. An audit inspects every node, so it runs on request and not on a timer. */
 export function AuditScreen() {
   const audit = useFetch<{ findings: AuditFinding[] }>('/api/v1/audit', { slow: true })
   return (

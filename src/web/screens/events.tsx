@@ -8,7 +8,7 @@ import { DatedTimeline } from '../parts/timeline.tsx'
 import { dotted, Words } from '../parts/words.tsx'
 
 const AT_FIRST = 100
-/** As many as the API gives at once. */
+/** The maximum number of events that the API returns in one request. */
 const MAX_EVENTS = 1000
 const RANK = { debug: 0, info: 0, warning: 1, critical: 2 } as const
 const SEVERITIES: Options<number> = [
@@ -17,7 +17,10 @@ const SEVERITIES: Options<number> = [
   [2, 'critical'],
 ]
 
-/** Host and code are filtered by the watchdog, over its whole history; severity and words here, over what it sent. */
+/**
+ * The event log. The server filters its whole history by host and code. The page filters the results by severity and
+ * text.
+ */
 export function EventsScreen({ host: linked, overview }: { host: string; overview: Overview }) {
   const [host, setHost] = useState(linked)
   const [code, setCode] = useState('')

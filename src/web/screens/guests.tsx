@@ -10,7 +10,7 @@ import { LongList } from '../parts/long-list.tsx'
 import { Badge, Note } from '../parts/tone.tsx'
 import { dotted } from '../parts/words.tsx'
 
-/** The guests of one cluster, or of all. */
+/** Lists the guests of one cluster, or of all clusters. */
 export function GuestsScreen({ cluster, overview }: { cluster: string; overview: Overview }) {
   const [search, setSearch] = useState('')
   const clusters = overview.clusters.filter(({ id }) => cluster === '' || id === cluster)

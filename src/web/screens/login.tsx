@@ -7,7 +7,7 @@ import { TextField } from '../parts/fields.tsx'
 import { Note } from '../parts/tone.tsx'
 import { Words } from '../parts/words.tsx'
 
-/** Where the person was going, such as the card that a notification links to. */
+/** The screen to return to after logging in, such as the alert that a notification links to. */
 let destination = '#/'
 function remember() {
   if (route.value.screen !== 'login') destination = location.hash || '#/'
@@ -28,7 +28,9 @@ export function LoginScreen({ who }: { who: Session }) {
   )
 }
 
-/** The password is always offered: the identity provider may run on the cluster that is down. */
+/**
+ * The login form. It always offers a password login, because the identity provider may run on the cluster that is down.
+ */
 export function LoginForm({ who }: { who: Session }) {
   const [name, setName] = useState('')
   const [password, setPassword] = useState('')

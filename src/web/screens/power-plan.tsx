@@ -122,7 +122,7 @@ function Outage({ outage }: { outage: UpsOutage }) {
   return (
     <Card title="So far">
       <Sentences of={[outageSentence(outage), ...outage.stages.map((stage) => `Stage ${stageSentence(stage)}`)]} />
-      {/* To the plan, a host is `running` until its turn comes, even if it is down. */}
+      {/* The plan lists a host as `running` until its turn comes, even if it is down, so those rows are hidden. */}
       <Facts
         rows={outage.hosts
           .filter(({ step, error }) => step !== 'running' || error)

@@ -35,7 +35,7 @@ export function Graphs({ host: { id, cluster, node } }: { host: HostRow }) {
   )
 }
 
-/** The last hour, as Proxmox recorded it. */
+/** Plots the last hour of a metric that Proxmox recorded. */
 function Recorded({
   title,
   metric,

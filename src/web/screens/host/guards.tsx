@@ -5,7 +5,9 @@ import { Card } from '../../parts/card.tsx'
 import { Signed, type Tone } from '../../parts/tone.tsx'
 import { Words } from '../../parts/words.tsx'
 
-/** Every guard in a sentence. That a healthy host is held back by being alive is no warning. */
+/**
+ * Lists every guard with its explanation. Guards that hold only because the host is healthy are not shown as warnings.
+ */
 export function Guards({ report }: { report: HostReport }) {
   const notable = holdingGuards(report)
   const holding = report.guards.filter(({ holds }) => holds)

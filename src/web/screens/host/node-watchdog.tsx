@@ -18,7 +18,7 @@ export function NodeWatchdog({ cluster, node }: Node) {
   const work = useFetch<NodeWatchdogWorkAnswer>(path`/api/v1/nodes/${node}/watchdog/work?cluster=${cluster}`, {
     everyMs: 2_000,
   })
-  // Inspecting logs in to the node, which merely opening its screen should not do.
+  // An inspection logs in to the node, so it starts only on request and not when the screen opens.
   const [inspecting, setInspecting] = useState(false)
   return (
     <Card title="Node watchdog">

@@ -1,11 +1,11 @@
 import uPlot from 'uplot'
 
-/** Columns of one length, oldest first. Null is a gap. */
+/** A time series as columns of equal length, oldest first. Null marks a gap. */
 export type Series = { readonly timesS: readonly number[]; readonly values: readonly (number | null)[] }
 
 export type Plot = { show(series: Series): void; destroy(): void }
 
-/** The only user of uPlot, which is about as large as the rest of the page: import it only for a graph. */
+/** Creates a graph with uPlot. Import this file lazily, because uPlot is about as large as the rest of the page. */
 export function createPlot(box: HTMLElement, onPoint: (index?: number) => void): Plot {
   const colour = (name: string) => () => getComputedStyle(box).getPropertyValue(name)
   const size = () => ({ width: box.clientWidth, height: box.clientHeight })
