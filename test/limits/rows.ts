@@ -80,9 +80,9 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'open connections': {
     constants: ['src/http/connections.ts MAX_CONNECTIONS'],
     tests: [
-      'src/http/connections.test.ts > the one that is idle for longest goes, and not one that has just come or waits for its answer',
-      'src/http/connections.test.ts > there is room for the next though all are busy, and what is brought goes last',
-      'src/http/connections.test.ts > shut out neither health checks, nor hooks, nor the control socket, and are logged',
+      'src/http/connections.test.ts > the longest idle connection is closed first, and new or busy ones are kept',
+      'src/http/connections.test.ts > a new connection is accepted even if all are busy, and hook deliveries are dropped last',
+      'src/http/connections.test.ts > a thousand idle connections are logged, and block neither health checks, hooks nor the control socket',
       'test/e2e/too-much.test.ts > a watchdog with a small heap bears everything that is too large, and goes on watching',
     ],
   },
@@ -95,15 +95,15 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: ['test/limits/http.test.ts > a connection that stays idle after its answer is closed'],
   },
   'URL and headers of a request': {
-    tests: ['src/http/connections.test.ts > learns what is wrong with it'],
+    tests: ['src/http/connections.test.ts > a malformed request gets a response that explains the problem'],
   },
   'body of an API call that changes something': {
     constants: ['src/http/base-app.ts MAX_BODY_BYTES'],
-    tests: ['src/http/control-socket.test.ts > refuses a body that is too large'],
+    tests: ['src/http/control-socket.test.ts > the control socket rejects a body that is too large'],
   },
   'open event streams': {
     constants: ['src/http/event-stream.ts MAX_STREAMS'],
-    tests: ['src/http/event-stream.test.ts > has an end to how many'],
+    tests: ['src/http/event-stream.test.ts > the number of open event streams is limited'],
   },
   'events, alerts or messages in one response': {
     constants: ['src/api/events.ts MAX_EVENTS', 'src/api/alerts.ts MAX_ALERTS', 'src/api/alerts.ts MAX_DELIVERIES'],
@@ -115,15 +115,15 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'share of time spent on scrapes of a large site': {
     tests: [
-      'src/http/metrics/spared.test.ts > a text that takes long to make is made for many at once, and a quick one for each',
+      'src/http/metrics/spared.test.ts > a slow render is shared between requests, and a fast one is repeated for each',
       'test/limits/http.test.ts > a scrape is never served again after 5 s, however long it took',
     ],
   },
   'body of a hook call': {
     constants: ['src/app/alerting/hook-gate.ts DEFAULT_MAX_BODY_BYTES'],
     tests: [
-      'src/http/hooks/too-large.test.ts > of Alertmanager are taken as far as they fit, and people learn who sent them and what to set',
-      'src/http/hooks/too-large.test.ts > of Proxmox loses the end of its log, and not its severity',
+      'src/http/hooks/too-large.test.ts > an oversized Alertmanager payload is accepted in part, and a notice names the sender and the setting to change',
+      'src/http/hooks/too-large.test.ts > an oversized Proxmox notification loses the end of its log but keeps its severity',
       'test/e2e/too-much.test.ts > a watchdog with a small heap bears everything that is too large, and goes on watching',
     ],
   },
@@ -133,7 +133,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'labels of an alert': {
     constants: ['src/http/hooks/converted.ts OF_LABELS.max', 'src/http/hooks/converted.ts OF_LABELS.valueLength'],
-    tests: ['src/http/hooks/alertmanager.test.ts > cuts what is too long and says so, without making two alerts one'],
+    tests: ['src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts'],
   },
   'annotations of an alert': {
     constants: [
@@ -141,7 +141,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'src/http/hooks/converted.ts OF_ANNOTATIONS.valueLength',
     ],
     tests: [
-      'src/http/hooks/alertmanager.test.ts > cuts what is too long and says so, without making two alerts one',
+      'src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts',
       'test/limits/http.test.ts > of 40 annotations 32 are kept, with a note',
     ],
   },
@@ -153,13 +153,13 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'body of an incoming heartbeat': {
     constants: ['src/http/hooks/heartbeat-hook.ts MAX_BODY_BYTES'],
-    tests: ['src/http/hooks/too-large.test.ts > is a sign of life all the same'],
+    tests: ['src/http/hooks/too-large.test.ts > an oversized heartbeat still counts as a sign of life'],
   },
   'query from the other relay': {
     constants: ['src/http/hooks/relay-hook.ts MAX_BODY_BYTES', 'src/api/hooks.ts MAX_RELAY_KEYS'],
     tests: [
-      'src/http/hooks/too-large.test.ts > is refused as a question of the other relay, with its size',
-      'src/http/hooks/serve-hooks.test.ts > is refused as %s',
+      'src/http/hooks/too-large.test.ts > an oversized relay query is rejected with its size',
+      'src/http/hooks/serve-hooks.test.ts > the relay hook rejects the body %s',
       'src/engine/alerting/delivery/relay.test.ts > after its wait, the second relay delivers an event that the first %s',
     ],
   },
@@ -167,7 +167,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/store/alerts/inbox.ts MAX_WAITING_ROWS'],
     tests: [
       'src/store/alerts/alert-store.test.ts > calls beyond the queue limit are refused at once, and the others are written',
-      'src/http/hooks/serve-hooks.test.ts > says that it cannot be written, and when to come back',
+      'src/http/hooks/serve-hooks.test.ts > an alert hook reports a failed write, and says when to retry',
     ],
   },
   'matchers of a silence': {
@@ -228,12 +228,12 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'pages with a live stream': {
     constants: ['src/http/page/feed.ts MAX_PAGE_STREAMS'],
     tests: [
-      'src/http/page/routes.test.ts > a page beyond the limit of streams can still poll, and gets the place of one that closes',
+      'src/http/page/routes.test.ts > a page beyond the stream limit can still poll, and gets a stream when another page closes',
     ],
   },
   'time a page may leave its stream unread': {
     constants: ['src/http/page/feed.ts MAX_STALL_MS'],
-    tests: ['src/http/page/feed.test.ts > nothing piles up for a reader that stalls, and it is dropped in the end'],
+    tests: ['src/http/page/feed.test.ts > no data is buffered for a stalled client, and it is eventually disconnected'],
   },
   'alerts on the overview': {
     constants: ['src/http/page/overview.ts MAX_PAGE_ALERTS'],
@@ -247,7 +247,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'time to forecast the power plan for the page': {
     constants: ['src/http/page/plan.ts MAX_FORECAST_MS'],
-    tests: ['src/http/page/plan.test.ts > a forecast is given up when it takes too long, or when the watchdog stops'],
+    tests: ['src/http/page/plan.test.ts > a forecast is cancelled when it takes too long, or when the watchdog stops'],
   },
   'a file that is searched for images': {
     constants: ['src/images/files/find.ts MAX_FILE_BYTES'],
