@@ -8,19 +8,19 @@ export const delivery = z.object({
   id: z.int(),
   channel: z.string(),
   receiver: z.string(),
-  step: z.int().describe('of the receiver’s chain; 0 is the first'),
+  step: z.int().describe('the position in the receiver’s escalation chain, starting at 0'),
   severity: z.enum(ALERT_SEVERITIES),
   state: z
     .enum(DELIVERY_STATES)
     .describe(
-      '`merged`: an earlier message of the channel said it, too. `dropped`: the other relay delivered it, or nobody ' +
-        'needs it any more. `dead`: refused permanently, or expired',
+      '`merged`: included in an earlier message to the same channel. `dropped`: delivered by the other relay, or no ' +
+        'longer needed. `dead`: rejected permanently, or expired',
     ),
   created: past,
-  due: future.optional().describe('the next try, while it is queued'),
-  expires: future.optional().describe('when it is given up, while it is queued'),
+  due: future.optional().describe('the time of the next attempt, while the message is queued'),
+  expires: future.optional().describe('when the message expires, while it is queued'),
   attempts: z.int(),
-  plain: z.boolean().describe('the channel refused the rich form'),
+  plain: z.boolean().describe('whether the message is sent as plain text because the channel rejected its formatting'),
   digest: z.boolean(),
   delivered: past.optional(),
   lastError: problem.optional(),
@@ -32,18 +32,39 @@ export const deliveries = z.object({ deliveries: z.array(delivery).describe('new
 export const MAX_DELIVERIES = 1000
 
 export const deliveriesQuery = z.strictObject({
-  state: z.enum(DELIVERY_STATES).optional().describe('only these: `dead` for the dead letters'),
-  channel: z.string().max(255).optional().describe('only of this channel'),
-  alert: z.coerce.number().int().min(1).optional().describe('only about this alert'),
-  before: z.coerce.number().int().min(1).optional().describe('only with a smaller number: the next page'),
-  limit: z.coerce.number().int().min(1).max(MAX_DELIVERIES).default(100).describe('at most this many'),
+  state: z
+    .enum(DELIVERY_STATES)
+    .optional()
+    .describe('return only deliveries in this state; `dead` selects the dead letters'),
+  channel: z.string().max(255).optional().describe('return only deliveries to this channel'),
+  alert: z.coerce.number().int().min(1).optional().describe('return only deliveries for this alert'),
+  before: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .optional()
+    .describe('return only entries with a smaller ID, to get the next page'),
+  limit: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(MAX_DELIVERIES)
+    .default(100)
+    .describe('the maximum number of entries to return'),
 })
 
 export const replayRequest = z
   .strictObject({
     by,
-    ids: z.array(z.int().min(1)).min(1).max(MAX_DELIVERIES).optional().describe('these dead letters'),
-    channel: line(255).optional().describe('all of this channel. Without either: all that there are'),
+    ids: z
+      .array(z.int().min(1))
+      .min(1)
+      .max(MAX_DELIVERIES)
+      .optional()
+      .describe('the IDs of the dead letters to replay'),
+    channel: line(255)
+      .optional()
+      .describe('replay all dead letters of this channel; without `ids` or `channel`, all are replayed'),
   })
   .refine(({ ids, channel }) => ids === undefined || channel === undefined, {
     path: ['channel'],
@@ -67,25 +88,25 @@ const TIMELINE_KINDS = [
 export const alertStatus = z.enum(['firing', 'resolved', 'notice'])
 
 export const alert = z.object({
-  id: z.int().describe('its number, which `alerts show` and `alerts ack` take'),
-  status: alertStatus.describe('`notice`: it happened and is over'),
+  id: z.int().describe('the ID of the alert, as used by `alerts show` and `alerts ack`'),
+  status: alertStatus.describe('a `notice` is a one-time event that is never resolved'),
   severity: z.enum(ALERT_SEVERITIES),
-  name: z.string().describe('its label `alertname`'),
-  summary: z.string().describe('one line for people'),
-  source: z.enum(ALERT_SOURCES).describe('who decided it: `own` is the watchdog itself'),
-  fingerprint: z.string().describe('over its labels, as Prometheus computes it'),
+  name: z.string().describe('the value of the `alertname` label'),
+  summary: z.string().describe('a one-line summary'),
+  source: z.enum(ALERT_SOURCES).describe('the origin of the alert; `own` is the watchdog itself'),
+  fingerprint: z.string().describe('the hash of the labels, computed as in Prometheus'),
   labels: texts,
   annotations: texts,
-  link: z.string().optional().describe('a page about it'),
+  link: z.string().optional().describe('the URL of a page with more information'),
   started: past,
   ended: past.optional(),
-  updated: past.describe('when it was last heard of'),
-  notified: z.boolean().describe('whether a notification about it was ever queued'),
+  updated: past.describe('when the source last reported the alert'),
+  notified: z.boolean().describe('whether a notification was ever queued for the alert'),
   acknowledged: z.object({ by: z.string(), since: past, comment: z.string() }).optional(),
   muted: z
     .object({ by: z.enum(['silence', 'inhibition']), id: z.int(), since: past })
     .optional()
-    .describe('nobody is notified, because of the silence or inhibiting alert with this ID'),
+    .describe('the silence or inhibiting alert that suppresses notifications'),
   reminder: future.optional().describe('when the next reminder is sent, if it is still firing'),
 })
 export type Alert = z.infer<typeof alert>
@@ -95,19 +116,30 @@ export const alerts = z.object({ alerts: z.array(alert).describe('newest first')
 export const MAX_ALERTS = 1000
 
 export const alertsQuery = z.strictObject({
-  status: alertStatus.optional().describe('only these'),
-  before: z.coerce.number().int().min(1).optional().describe('only with a smaller number: the next page'),
-  limit: z.coerce.number().int().min(1).max(MAX_ALERTS).default(100).describe('at most this many'),
+  status: alertStatus.optional().describe('return only alerts with this status'),
+  before: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .optional()
+    .describe('return only entries with a smaller ID, to get the next page'),
+  limit: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(MAX_ALERTS)
+    .default(100)
+    .describe('the maximum number of entries to return'),
 })
 
 export const timelineEntry = z.object({ at: instant, kind: z.enum(TIMELINE_KINDS), sentence: z.string() })
 
 export const alertReport = z.object({
   alert,
-  timeline: z.array(timelineEntry).describe('what happened, oldest first'),
-  deliveries: z.array(delivery).describe('the messages about it'),
-  inhibits: z.int().describe('how many alerts it inhibits'),
-  extra: z.record(z.string(), z.unknown()).optional().describe('what else its source sent, as it was'),
+  timeline: z.array(timelineEntry).describe('the history of the alert, oldest first'),
+  deliveries: z.array(delivery).describe('the notifications for the alert'),
+  inhibits: z.int().describe('the number of alerts that this one inhibits'),
+  extra: z.record(z.string(), z.unknown()).optional().describe('additional fields from the source, unchanged'),
 })
 export type AlertReport = z.infer<typeof alertReport>
 
@@ -118,7 +150,7 @@ export const alertAnswer = z.object({ ok: z.boolean(), code: z.string(), sentenc
 
 export const silence = z.object({
   id: z.int(),
-  matchers: z.array(z.string()).describe('all of them must match'),
+  matchers: z.array(z.string()).describe('an alert is silenced if all of these match'),
   started: past,
   ends: future,
   by: z.string(),
@@ -126,7 +158,7 @@ export const silence = z.object({
 })
 export type Silence = z.infer<typeof silence>
 
-export const silences = z.object({ silences: z.array(silence).describe('those that have not ended') })
+export const silences = z.object({ silences: z.array(silence).describe('the active silences') })
 
 export const silenceRequest = z.strictObject({
   by,
@@ -135,11 +167,11 @@ export const silenceRequest = z.strictObject({
     .min(1)
     .max(32)
     .describe('as in Alertmanager: `host=pve2`, `alertname!=X`, `host=~"pve.*"`, `!~`'),
-  forMs: forMs.describe('how long, in milliseconds; it ends by itself'),
+  forMs: forMs.describe('the duration of the silence in milliseconds'),
   comment,
 })
 
-export const silenceAnswer = alertAnswer.extend({ id: z.int().optional().describe('of the new silence') })
+export const silenceAnswer = alertAnswer.extend({ id: z.int().optional().describe('the ID of the new silence') })
 
 export const silenceEnd = z.strictObject({ by })
 
@@ -148,18 +180,18 @@ const counts = z.record(z.string(), z.int())
 export const notificationChannel = z.object({
   name: z.string(),
   type: z.string(),
-  local: z.boolean().describe('it works without the site’s uplink'),
+  local: z.boolean().describe('whether the channel works without the site’s internet connection'),
   failing: z.object({ since: past, error: problem.optional() }).optional(),
-  queued: z.int().describe('messages that wait for it'),
+  queued: z.int().describe('the number of queued messages'),
   oldestQueued: past.optional(),
-  dead: z.int().describe('messages that were given up'),
+  dead: z.int().describe('the number of messages that could not be delivered'),
   lastDelivered: past.optional(),
-  delivered: z.int().describe('since the process started'),
-  failures: counts.describe('tries that failed since the process started, by code'),
+  delivered: z.int().describe('the number of messages delivered since the process started'),
+  failures: counts.describe('failed attempts since the process started, by error code'),
   servers: z
     .array(z.object({ name: z.string(), away: z.object({ since: past, error: problem.optional() }).optional() }))
     .optional()
-    .describe('of a channel whose servers all have to be notified; `away`: the last call to it failed'),
+    .describe('the servers of a channel that notifies all of them; `away` is set if the last request failed'),
 })
 export type NotificationChannel = z.infer<typeof notificationChannel>
 
@@ -170,7 +202,7 @@ export const drillLeg = z.object({
     .enum(['accepted', 'read-back', 'returned'])
     .optional()
     .describe(
-      '`accepted`: the channel confirmed it. `read-back`: found in the channel. `returned`: Alertmanager brought it back',
+      '`accepted`: the channel confirmed the message. `read-back`: it was found in the channel. `returned`: Alertmanager sent it back',
     ),
   latencyMs: z.number().optional(),
   sentence: z.string(),
@@ -183,8 +215,8 @@ export type Drill = z.infer<typeof drill>
 export const heartbeatOut = z.object({
   name: z.string(),
   type: z.string(),
-  last: past.optional().describe('when one was last sent'),
-  ok: z.boolean().optional().describe('whether it was accepted'),
+  last: past.optional().describe('when the last heartbeat was sent'),
+  ok: z.boolean().optional().describe('whether the last heartbeat was accepted'),
   sentence: z.string().optional(),
 })
 
@@ -195,47 +227,52 @@ export const heartbeatIn = z.object({
     .describe('`waiting`: none received yet; `well`: healthy; `ill`: the sender reports a problem'),
   sentence: z.string(),
   last: past.optional(),
-  periodMs: z.number().optional().describe('configured, or as it was learned'),
-  due: future.optional().describe('when the next one is late'),
+  periodMs: z.number().optional().describe('the configured or learned interval between heartbeats'),
+  due: future.optional().describe('when the next heartbeat becomes overdue'),
 })
 
 export const alerting = z.object({
-  firing: counts.describe('alerts that fire, by severity'),
-  inbox: z.int().describe('what came in and is not dispatched yet'),
+  firing: counts.describe('the number of firing alerts, by severity'),
+  inbox: z.int().describe('the number of received items that have not been dispatched yet'),
   channels: z.array(notificationChannel),
-  drill: drill.optional().describe('the last one'),
-  drillWorked: past.optional().describe('the last one in which every leg worked'),
+  drill: drill.optional().describe('the most recent drill'),
+  drillWorked: past.optional().describe('when the last fully successful drill started'),
   drillDue: future.optional(),
   heartbeatsOut: z.array(heartbeatOut),
   heartbeatsIn: z.array(heartbeatIn),
-  hooks: z.record(z.string(), counts).describe('calls of each hook since the process started, by result'),
+  hooks: z.record(z.string(), counts).describe('requests to each hook since the process started, by result'),
 })
 export type AlertingReport = z.infer<typeof alerting>
 
 /** The summary of the alerting report that a health check includes. */
 export const alertingBrief = z.object({
-  firing: counts.describe('alerts that fire, by severity'),
+  firing: counts.describe('the number of firing alerts, by severity'),
   inbox: z.int(),
-  queued: z.int().describe('messages that wait for a channel'),
-  dead: z.int().describe('messages that were given up'),
+  queued: z.int().describe('the number of queued messages across all channels'),
+  dead: z.int().describe('the number of messages that could not be delivered'),
   channels: z.int(),
   failing: z.array(z.object({ channel: z.string(), since: past })).describe('channels that are failing'),
   away: z
     .array(z.object({ channel: z.string(), server: z.string(), since: past }))
     .optional()
     .describe('failing servers of channels that still have a working one'),
-  drill: z.object({ started: past, ok: z.boolean() }).optional().describe('the last one'),
+  drill: z.object({ started: past, ok: z.boolean() }).optional().describe('the most recent drill'),
 })
 export type AlertingBrief = z.infer<typeof alertingBrief>
 
 export const proved = z.object({
   healthy: z.boolean(),
-  reasons: z.array(z.string()).describe('why not'),
+  reasons: z.array(z.string()).describe('the reasons why the watchdog is not healthy'),
 })
 
-export const legsRequest = z.strictObject({ channel: line(255).optional().describe('without it: each of them') })
+export const legsRequest = z.strictObject({
+  channel: line(255).optional().describe('the channel to test; the default is all channels'),
+})
 
-export const legsAnswer = z.object({ ok: z.boolean().describe('every one worked'), legs: z.array(drillLeg) })
+export const legsAnswer = z.object({
+  ok: z.boolean().describe('whether every channel worked'),
+  legs: z.array(drillLeg),
+})
 
 /** The API routes for alerts and their delivery. */
 export const ALERT_ROUTES = {
@@ -266,7 +303,7 @@ export const ALERT_ROUTES = {
     method: 'GET',
     path: '/api/v1/deliveries',
     on: 'both',
-    says: 'Messages to channels, and what became of them.',
+    says: 'Notifications and their delivery state.',
     query: deliveriesQuery,
     answer: deliveries,
   },

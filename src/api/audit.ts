@@ -3,21 +3,21 @@ import type { Route } from './route.ts'
 import { future, past } from './values.ts'
 
 export const finding = z.object({
-  code: z.string().describe('stable: docs/audit.md'),
+  code: z.string().describe('a stable code, listed in docs/audit.md'),
   severity: z.enum(['info', 'warning', 'critical']),
   cluster: z.string().optional(),
   node: z.string().optional(),
   sentence: z.string(),
   why: z.string(),
-  remedy: z.string().describe('what to do'),
+  remedy: z.string().describe('the recommended fix'),
 })
 export type AuditFinding = z.infer<typeof finding>
 
-const auditAnswer = z.object({ findings: z.array(finding).describe('the worst first') })
+const auditAnswer = z.object({ findings: z.array(finding).describe('most severe first') })
 
 const DAY_MS = 86_400_000
 
-const inCluster = z.string().min(1).optional().describe('where several clusters have a node of this name')
+const inCluster = z.string().min(1).optional().describe('required if several clusters have a node with this name')
 
 export const nodeWatchdogQuery = z.strictObject({ cluster: inCluster })
 
@@ -30,8 +30,8 @@ export const disarmRequest = z.strictObject({
     .min(60_000)
     .max(30 * DAY_MS)
     .optional()
-    .describe('armed again after this, even after a crash; without it permanently'),
-  mode: z.enum(['freeze', 'ignore']).default('freeze').describe('what becomes of the services of HA meanwhile'),
+    .describe('re-arm after this time, even after a crash; if omitted, the watchdog stays disarmed'),
+  mode: z.enum(['freeze', 'ignore']).default('freeze').describe('how HA treats its services while it is disarmed'),
   acceptsQuorumLoss: z.boolean().default(false),
 })
 
@@ -39,7 +39,7 @@ export const armRequest = z.strictObject({ cluster: inCluster, by: z.string().mi
 
 const nodeWatchdogAnswer = z.object({
   ok: z.boolean(),
-  code: z.string().describe('stable: docs/audit.md'),
+  code: z.string().describe('a stable code, listed in docs/audit.md'),
   sentence: z.string(),
 })
 
@@ -49,14 +49,14 @@ const request = z.object({
   by: z.string(),
   reason: z.string().optional(),
   since: past,
-  rearm: future.optional().describe('when it is armed again whatever happens'),
+  rearm: future.optional().describe('when the watchdog is re-armed automatically'),
   settled: z.boolean(),
   note: z.string(),
 })
 
 export const nodeWatchdogWork = z.object({
-  request: request.optional().describe('what is wanted of it; missing where nothing is'),
-  working: z.boolean().describe('still in progress'),
+  request: request.optional().describe('the current request to arm or disarm, if there is one'),
+  working: z.boolean().describe('whether the request is still in progress'),
   steps: z.array(z.object({ id: z.int(), at: past, sentence: z.string() })).describe('oldest first'),
 })
 export type NodeWatchdogWorkAnswer = z.infer<typeof nodeWatchdogWork>
@@ -66,7 +66,7 @@ const state = z.enum(['active', 'closed', 'unknown'])
 const nodeWatchdogStatus = nodeWatchdogWork.extend({
   cluster: z.string(),
   node: z.string(),
-  armed: z.string().describe('HA of the whole cluster: armed, standby, disarming, disarmed, unknown'),
+  armed: z.string().describe('the HA state of the whole cluster: armed, standby, disarming, disarmed or unknown'),
   online: z.boolean().optional(),
   lrm: z.object({ state: z.string(), watchdog: z.string() }).optional(),
   journal: z
@@ -78,11 +78,11 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
       clients: z.array(z.int()).describe('PIDs that connected; disconnects are not logged'),
     })
     .optional()
-    .describe('from its journal since it booted'),
+    .describe('facts from the node’s journal since it booted'),
   inside: z
     .object({
       root: z.boolean(),
-      marker: z.boolean().describe('clients of watchdog-mux are connected'),
+      marker: z.boolean().describe('whether any client is connected to watchdog-mux'),
       deviceNode: z.boolean(),
       holders: z.array(z.object({ device: z.string(), pid: z.int(), command: z.string() })),
       devices: z.array(
@@ -99,8 +99,8 @@ const nodeWatchdogStatus = nodeWatchdogWork.extend({
       configuredModule: z.string().optional(),
     })
     .optional()
-    .describe('as SSH sees it'),
-  trouble: z.array(z.string()).describe('what could not be looked at, and why'),
+    .describe('facts read from the node over SSH'),
+  trouble: z.array(z.string()).describe('the checks that could not be made, with the reasons'),
   findings: z.array(finding),
 })
 export type NodeWatchdogStatusAnswer = z.infer<typeof nodeWatchdogStatus>
@@ -114,7 +114,7 @@ export const AUDIT_ROUTES = {
     method: 'GET',
     path: '/api/v1/audit',
     on: 'socket',
-    says: 'What would reset a node, what the next loss costs, and what alerting depends on. Takes a few seconds.',
+    says: 'Checks what could reset a node, what the next failure would cost, and what alerting depends on. Takes a few seconds.',
     answer: auditAnswer,
   },
   nodeWatchdog: {
@@ -129,7 +129,7 @@ export const AUDIT_ROUTES = {
     method: 'GET',
     path: '/api/v1/nodes/:node/watchdog/work',
     on: 'socket',
-    says: 'What is being done about the watchdog of one node, step by step. The node is not contacted.',
+    says: 'The progress of arming or disarming a node’s watchdog. The node is not contacted.',
     query: nodeWatchdogQuery,
     answer: nodeWatchdogWork,
   },
@@ -137,7 +137,7 @@ export const AUDIT_ROUTES = {
     method: 'POST',
     path: '/api/v1/nodes/:node/watchdog/disarm',
     on: 'socket',
-    says: 'Disarms HA of its cluster for a time, or the node permanently. Answers once that has started or is refused.',
+    says: 'Disarms HA in the node’s cluster temporarily, or the node’s watchdog permanently. Responds once that has started or was refused.',
     body: disarmRequest,
     answer: nodeWatchdogAnswer,
     noWith: 409,
@@ -146,7 +146,7 @@ export const AUDIT_ROUTES = {
     method: 'POST',
     path: '/api/v1/nodes/:node/watchdog/arm',
     on: 'socket',
-    says: 'Arms it again. Answers once that has started.',
+    says: 'Re-arms the watchdog of a node. Responds once that has started.',
     body: armRequest,
     answer: nodeWatchdogAnswer,
     noWith: 409,

@@ -5,50 +5,60 @@ import type { Route } from './route.ts'
 import { instant, past, trouble } from './values.ts'
 
 export const guestsBrief = z.object({
-  total: z.int().describe('without templates'),
+  total: z.int().describe('the number of guests, excluding templates'),
   running: z.int(),
   stopped: z.int(),
-  unknown: z.int().describe('state unknown: their node is offline or has no quorum'),
+  unknown: z.int().describe('guests whose state is unknown because their node is offline or has no quorum'),
   templates: z.int(),
-  down: z.array(z.string()).describe('stopped although onboot or HA wants them to run, as `qemu/100`'),
+  down: z
+    .array(z.string())
+    .describe('IDs (such as `qemu/100`) of stopped guests that should be running according to onboot or HA'),
   locked: z.array(z.string()),
-  notBackedUp: z.int().optional().describe('in no backup job that is enabled; missing where that could not be read'),
+  notBackedUp: z
+    .int()
+    .optional()
+    .describe('guests that no enabled backup job covers; missing if the jobs could not be read'),
 })
 export type GuestsBrief = z.infer<typeof guestsBrief>
 
 export const guest = z.object({
-  id: z.string().describe('`qemu/100`, `lxc/101`'),
+  id: z.string().describe('an ID such as `qemu/100` or `lxc/101`'),
   vmid: z.int(),
   type: z.enum(['qemu', 'lxc']),
   name: z.string(),
   node: z.string(),
   running: z.boolean().nullable().describe('null if unknown'),
-  shouldRun: z.boolean().nullable().describe('onboot, or started by HA; null where its settings are not known'),
+  shouldRun: z
+    .boolean()
+    .nullable()
+    .describe('whether onboot or HA requires the guest to run; null if its settings are unknown'),
   template: z.boolean(),
   tags: z.array(z.string()),
   lock: z.string().optional(),
   haState: z.string().optional(),
   haRequested: z.string().optional(),
   onboot: z.boolean().optional(),
-  order: z.number().optional().describe('in which it starts'),
+  order: z.number().optional().describe('the position in the startup order'),
   agent: z.boolean().optional(),
   watchdog: z.string().optional(),
   addresses: z.array(z.string()),
-  task: z.string().optional().describe('what runs on it now'),
+  task: z.string().optional().describe('the type of the task that is running on the guest'),
   uptimeS: z.number(),
   cpuRatio: z.number(),
   cpus: z.number(),
   memoryBytes: z.number(),
   memoryMaxBytes: z.number(),
-  backedUp: z.boolean().optional().describe('whether a backup job that is enabled covers it'),
-  lastBackup: past.optional().describe('the last successful one in the task lists'),
-  ageMs: z.number().describe('how old this is'),
+  backedUp: z.boolean().optional().describe('whether an enabled backup job covers the guest'),
+  lastBackup: past.optional().describe('the last successful backup in the task lists'),
+  ageMs: z.number().describe('the age of this data'),
 })
 export type Guest = z.infer<typeof guest>
 
 export const guests = z.object({
   cluster: z.string(),
-  trusted: z.boolean().describe('based on a fresh view with quorum; otherwise this is the last known state'),
+  trusted: z
+    .boolean()
+    .describe('true if the data is recent and from a node with quorum; otherwise it is the last known state'),
   guests: z.array(guest),
 })
 export type Guests = z.infer<typeof guests>
@@ -56,16 +66,18 @@ export type Guests = z.infer<typeof guests>
 const ratio = z.number().describe('0 to 1')
 const standing = z
   .enum(['fresh', 'no-quorum', 'stale', 'silent'])
-  .describe('what its own view is worth: `no-quorum`: what it says of others may be long past; `silent`: never read')
+  .describe(
+    'the reliability of the node’s view; with `no-quorum` its data about other nodes may be outdated, and `silent` means never read',
+  )
 
 export const clusterNode = z.object({
   name: z.string(),
-  online: z.boolean().nullable().describe('by the view that is believed; null if unknown'),
+  online: z.boolean().nullable().describe('whether the node is online according to the trusted view; null if unknown'),
   standing,
-  viewAgeMs: z.number().optional().describe('how old its own view is'),
-  sees: z.array(z.string()).describe('the nodes that it sees as members'),
-  seenBy: z.array(z.string()).describe('the nodes whose own view, read lately, sees it as a member'),
-  notSeenBy: z.array(z.string()).describe('those whose own view does not'),
+  viewAgeMs: z.number().optional().describe('the age of the node’s own view'),
+  sees: z.array(z.string()).describe('the nodes that this node sees as members'),
+  seenBy: z.array(z.string()).describe('the recently polled nodes that see this node as a member'),
+  notSeenBy: z.array(z.string()).describe('the recently polled nodes that do not see this node as a member'),
   losingCostsQuorum: z.boolean().optional(),
   uptimeS: z.number().optional(),
   version: z.string().optional(),
@@ -76,16 +88,16 @@ export const clusterNode = z.object({
   memoryMaxBytes: z.number().optional(),
   rootUsedBytes: z.number().optional(),
   rootTotalBytes: z.number().optional(),
-  loads: z.array(z.number()).optional().describe('over 1, 5 and 15 minutes'),
-  haState: z.string().optional().describe('as the HA manager sees it'),
+  loads: z.array(z.number()).optional().describe('the load averages over 1, 5 and 15 minutes'),
+  haState: z.string().optional().describe('the state of the node according to the HA manager'),
   lrm: z
     .object({ state: z.string(), watchdog: z.enum(['active', 'standby', 'unknown']), dead: z.boolean() })
     .optional()
-    .describe('its local resource manager'),
+    .describe('the node’s local resource manager'),
   inMaintenance: z.boolean(),
   updatesPending: z.int().optional(),
   rebootRequired: z.boolean().optional(),
-  clockOffsetS: z.number().optional().describe('its clock minus the watchdog’s, seconds'),
+  clockOffsetS: z.number().optional().describe('the node’s clock minus the watchdog’s clock, in seconds'),
 })
 export type ClusterNode = z.infer<typeof clusterNode>
 
@@ -96,7 +108,7 @@ export const quorum = z.object({
   votesExpected: z.int(),
   survivesFailures: z
     .int()
-    .describe('how many more nodes may fail, whichever they are; 0: the next failure can cost quorum'),
+    .describe('how many more nodes can fail in the worst case; at 0 the next failure can cost quorum'),
   qdevice: z.enum(['none', 'connected', 'failed', 'unknown']),
   qdeviceVotes: z.int(),
   qdeviceWords: z.string().optional().describe('the QDevice status as the node reports it'),
@@ -135,49 +147,54 @@ export const replicationJob = z.object({
   guest: z.int(),
   source: z.string(),
   target: z.string(),
-  lastSync: past.optional().describe('missing before the first'),
-  failures: z.int().describe('in a row'),
+  lastSync: past.optional().describe('the last successful sync; missing if there was none'),
+  failures: z.int().describe('the number of consecutive failures'),
   durationS: z.number(),
   error: z.string().optional(),
-  idle: z.enum(['disabled', 'being removed']).optional().describe('why it does not run, on purpose'),
+  idle: z
+    .enum(['disabled', 'being removed'])
+    .optional()
+    .describe('the reason why the job is intentionally not running'),
 })
 export type ReplicationJob = z.infer<typeof replicationJob>
 
 export const runningTask = z.object({
   node: z.string(),
   type: z.string(),
-  id: z.string().describe('the guest or what else it is about'),
+  id: z.string().describe('the guest or other object that the task acts on'),
   user: z.string(),
   started: past,
 })
 export type RunningTask = z.infer<typeof runningTask>
 
 export const unread = z.object({
-  node: z.string().describe('the node, or the endpoint that gave no view yet'),
+  node: z.string().describe('the node, or the API endpoint if it has never responded'),
   section: z.string().optional(),
-  code: z.string().describe('stable'),
+  code: z.string().describe('a stable error code'),
   sentence: z.string(),
-  lastReadAgeMs: z.number().optional().describe('how old what is shown of it is; missing where it was never read'),
+  lastReadAgeMs: z.number().optional().describe('the age of the last successful read; missing if there was none'),
 })
 export type Unread = z.infer<typeof unread>
 
 export const cluster = z.object({
-  name: z.string().describe('as hosts carry it in the configuration'),
-  ownName: z.string().optional().describe('as it calls itself'),
-  trusted: z.boolean().describe('based on a fresh view with quorum; otherwise this is the last known state'),
-  believed: z.string().optional().describe('the node whose view is believed'),
-  viewsAgree: z.boolean().nullable().describe('null where there are not two views to compare'),
-  differences: z.array(z.string()).describe('who disagrees with whom'),
+  name: z.string().describe('the name of the cluster in the configuration'),
+  ownName: z.string().optional().describe('the name of the cluster in Proxmox'),
+  trusted: z
+    .boolean()
+    .describe('true if the data is recent and from a node with quorum; otherwise it is the last known state'),
+  believed: z.string().optional().describe('the node whose view is trusted'),
+  viewsAgree: z.boolean().nullable().describe('whether the nodes’ views agree; null if there are fewer than two'),
+  differences: z.array(z.string()).describe('the disagreements between the nodes’ views'),
   quorum: quorum.optional(),
   nodes: z.array(clusterNode),
   ha: ha.optional(),
   guests: guestsBrief,
   storages: z.array(clusterStorage),
   replication: z.array(replicationJob),
-  tasks: z.array(runningTask).describe('that run now'),
+  tasks: z.array(runningTask).describe('the running tasks'),
   ceph: z.object({ health: z.string(), checks: z.array(z.string()) }).optional(),
-  notRead: z.array(unread).describe('what could not be read'),
-  troubles: z.array(trouble).optional().describe('what is wrong with it, the worst first'),
+  notRead: z.array(unread).describe('the data that could not be read'),
+  troubles: z.array(trouble).optional().describe('the problems of the cluster, most severe first'),
 })
 export type Cluster = z.infer<typeof cluster>
 
@@ -186,16 +203,19 @@ export type Clusters = z.infer<typeof clusters>
 
 export const historyQuery = z
   .strictObject({
-    cluster: z.string().min(1).max(253).optional().describe('needed where there are several'),
+    cluster: z.string().min(1).max(253).optional().describe('required if there are several clusters'),
     target: z
       .string()
       .min(1)
       .max(253)
       .optional()
-      .describe('a node, a guest by number, id or name, or `storage/NODE/NAME`; without it the whole cluster'),
+      .describe('a node, a guest (by number, ID or name) or `storage/NODE/NAME`; the default is the whole cluster'),
     metric: z.enum(HISTORY_METRICS),
-    from: z.iso.datetime({ offset: true }).optional().describe('an hour before `to` without it'),
-    to: z.iso.datetime({ offset: true }).optional().describe('now without it'),
+    from: z.iso
+      .datetime({ offset: true })
+      .optional()
+      .describe('the start of the range; the default is one hour before `to`'),
+    to: z.iso.datetime({ offset: true }).optional().describe('the end of the range; the default is now'),
     cf: z.enum(['AVERAGE', 'MAX']).default('AVERAGE').describe('the average of each interval, or its highest value'),
   })
   .refine(({ from, to }) => from === undefined || to === undefined || Date.parse(from) < Date.parse(to), {
@@ -207,11 +227,14 @@ export type HistoryQuery = z.infer<typeof historyQuery>
 export const historyLine = z.object({
   name: z.string(),
   unit: z.enum(['ratio', 'bytes-per-second', 'load']),
-  min: z.number().optional().describe('this and `avg` and `max` are missing where nothing was recorded'),
+  min: z.number().optional().describe('`min`, `avg` and `max` are missing if nothing was recorded'),
   avg: z.number().optional(),
   max: z.number().optional(),
   points: z.array(
-    z.object({ timeS: z.number().describe('Unix time'), value: z.number().nullable().describe('null: not recorded') }),
+    z.object({
+      timeS: z.number().describe('Unix time'),
+      value: z.number().nullable().describe('null if no value was recorded'),
+    }),
   ),
 })
 export type HistoryLine = z.infer<typeof historyLine>
@@ -219,17 +242,17 @@ export type HistoryLine = z.infer<typeof historyLine>
 export const history = z.object({
   cluster: z.string(),
   target: z.string().describe('`node/pve1`, `qemu/100`, `storage/pve1/local`, or `cluster`'),
-  title: z.string().describe('for people'),
+  title: z.string().describe('the display name of the target'),
   metric: z.enum(HISTORY_METRICS),
   cf: z.enum(['AVERAGE', 'MAX']),
   from: instant,
   to: instant,
-  timeframe: z.enum(TIMEFRAMES.map(([name]) => name)).describe('of the round-robin data of Proxmox'),
-  resolutionS: z.number().nullable().describe('seconds from one point to the next; null where there are not two'),
-  reaches: z.boolean().describe('false: it begins before what is kept or was recorded'),
-  firstDataS: z.number().optional().describe('the first point that has a value'),
+  timeframe: z.enum(TIMEFRAMES.map(([name]) => name)).describe('the timeframe of the Proxmox round-robin data'),
+  resolutionS: z.number().nullable().describe('the seconds between points; null if there are fewer than two'),
+  reaches: z.boolean().describe('false if the range starts before the oldest available data'),
+  firstDataS: z.number().optional().describe('the time of the first point that has a value'),
   lines: z.array(historyLine),
-  missing: z.array(z.string()).describe('a sentence for each node whose data could not be fetched, or is not there'),
+  missing: z.array(z.string()).describe('a message for each node that has no data or could not be queried'),
 })
 export type History = z.infer<typeof history>
 
@@ -239,7 +262,7 @@ export const CLUSTER_ROUTES = {
     method: 'GET',
     path: '/api/v1/clusters',
     on: 'both',
-    says: 'Each Proxmox cluster: nodes, quorum and its margin, HA, storages, who disagrees, and what could not be read.',
+    says: 'Each Proxmox cluster with its nodes, quorum margin, HA, storages, disagreements between nodes, and read errors.',
     answer: clusters,
   },
   guests: {

@@ -5,8 +5,8 @@ import type { Route } from './route.ts'
 const word = z.string().min(1).max(200)
 
 const named = z.strictObject({
-  guest: word.describe('its name, its number, or an ID such as qemu/100'),
-  cluster: word.optional().describe('where several clusters have such a guest'),
+  guest: word.describe('the guest’s name, its number, or an ID such as qemu/100'),
+  cluster: word.optional().describe('required if the guest matches in several clusters'),
 })
 const order = named.extend({ by: word })
 
@@ -20,8 +20,11 @@ const status = z.object({
   node: z.string(),
   verdict: z.enum(WATCHDOG_VERDICTS),
   sentence: z.string(),
-  device: device.describe('the one in effect'),
-  pending: z.object({ device, sentence: z.string() }).optional().describe('what it has after its next start'),
+  device: device.describe('the watchdog device that the VM currently has'),
+  pending: z
+    .object({ device, sentence: z.string() })
+    .optional()
+    .describe('the change that takes effect at the VM’s next start'),
   inside: z
     .object({
       kernel: z.string(),
@@ -30,7 +33,7 @@ const status = z.object({
       feeders: z.array(z.object({ timer: z.string(), program: z.string() })),
     })
     .optional(),
-  trouble: z.string().optional().describe('why the inside could not be inspected'),
+  trouble: z.string().optional().describe('why the guest’s operating system could not be inspected'),
   system: z.enum(GUEST_SYSTEMS).optional(),
   resets: z.object({ watchdog: z.number(), probable: z.number(), recovery: z.number() }),
   untestable: z.string().optional().describe('why a test would be refused now'),
@@ -54,8 +57,8 @@ export const GUEST_WATCHDOG_ROUTES = {
     on: 'socket',
     says: 'Gives a VM an i6300esb watchdog. It does not restart the VM.',
     body: order.extend({
-      action: action.optional().describe('by default the one that it has, or reset'),
-      inside: z.boolean().default(false).describe('also make the guest’s systemd feed it'),
+      action: action.optional().describe('the default is the VM’s current action, or `reset`'),
+      inside: z.boolean().default(false).describe('also configure systemd in the guest to feed the watchdog'),
     }),
     answer: status,
   },
@@ -71,7 +74,7 @@ export const GUEST_WATCHDOG_ROUTES = {
     method: 'POST',
     path: '/api/v1/guest-watchdog/test',
     on: 'socket',
-    says: 'Crashes the kernel of a VM to test its watchdog. Answers once that has started.',
+    says: 'Crashes the kernel of a VM to test its watchdog. Responds once the test has started.',
     body: order.extend({ confirm: word.describe('the name of the VM') }),
     answer: test,
   },

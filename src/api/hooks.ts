@@ -1,7 +1,7 @@
 import { z } from 'zod'
 
-const texts = z.record(z.string().min(1), z.string({ error: 'a text is expected' }))
-const link = z.url({ protocol: /^https?$/, error: 'an address with http or https is expected' }).max(2048)
+const texts = z.record(z.string().min(1), z.string({ error: 'a string is expected' }))
+const link = z.url({ protocol: /^https?$/, error: 'an http or https URL is expected' }).max(2048)
 const instant = z.iso
   .datetime({ offset: true, error: 'a time such as 2025-03-01T12:00:00Z is expected' })
   .refine((text) => !Number.isNaN(Date.parse(text)), 'a time such as 2025-03-01T12:00:00Z is expected')
@@ -11,18 +11,18 @@ export const genericAlert = z
     status: z
       .enum(['firing', 'resolved', 'notice'])
       .default('notice')
-      .describe('`notice` is sent once; `firing` lasts until the same alert comes as `resolved`'),
-    title: z.string().min(1).max(255).optional().describe('its name, where `labels` has no `alertname`'),
-    labels: texts.optional().describe('texts by name: they make it this alert and no other, and route it'),
+      .describe('a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`'),
+    title: z.string().min(1).max(255).optional().describe('the name of the alert, unless `labels` has an `alertname`'),
+    labels: texts.optional().describe('string labels that identify the alert and determine its routing'),
     severity: z
       .string()
       .optional()
-      .describe('`info`, `warning`, `critical`, `emergency`, or a usual word for one of them. Default: `warning`'),
-    summary: z.string().optional().describe('one line for people. Default: the title'),
+      .describe('`info`, `warning`, `critical`, `emergency`, or a common synonym. Default: `warning`'),
+    summary: z.string().optional().describe('a one-line summary. Default: the title'),
     description: z.string().optional(),
-    annotations: texts.optional().describe('further texts, which are kept'),
+    annotations: texts.optional().describe('additional strings that are stored with the alert'),
     runbookUrl: link.optional(),
-    link: link.optional().describe('a page about it'),
+    link: link.optional().describe('the URL of a page with more information'),
     startsAt: instant.optional().describe('Default: now'),
     endsAt: instant.optional().describe('only with `resolved`. Default: now'),
   })
@@ -32,22 +32,22 @@ export const genericAlert = z
   })
   .refine((alert) => alert.endsAt === undefined || alert.status === 'resolved', {
     path: ['endsAt'],
-    error: 'only what is resolved has an end',
+    error: 'only a resolved alert can have an end time',
   })
 export type GenericAlert = z.output<typeof genericAlert>
 
 /** The response of an alert hook. It is sent after the alerts have been written to disk. */
 export const hookAnswer = z.object({
-  accepted: z.int().describe('alerts that were stored'),
-  rejected: z.int().describe('alerts of the same payload that could not be understood, and are passed on as text'),
-  reasons: z.array(z.string()).describe('what was wrong, also in what was accepted anyway'),
+  accepted: z.int().describe('the number of alerts that were stored'),
+  rejected: z.int().describe('the number of alerts that could not be parsed and were forwarded as text'),
+  reasons: z.array(z.string()).describe('the problems found, including those in accepted alerts'),
 })
 
 /** The body of a heartbeat. Unknown fields are ignored, because another version of the program may send more. */
 export const heartbeatBody = z.object({
   status: z.enum(['ok', 'well', 'ill']).default('ok').describe('`ok` and `well` are the same'),
-  reasons: z.array(z.string().max(2000)).max(100).default([]).describe('why it is unhealthy'),
-  sender: z.string().max(255).optional().describe('who says it, for people'),
+  reasons: z.array(z.string().max(2000)).max(100).default([]).describe('why the sender is unhealthy'),
+  sender: z.string().max(255).optional().describe('the display name of the sender'),
 })
 
 export const heartbeatAnswer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
@@ -55,13 +55,13 @@ export const heartbeatAnswer = z.object({ ok: z.boolean(), code: z.string(), sen
 export const MAX_RELAY_KEYS = 1000
 
 export const relayQuestion = z.object({
-  keys: z.array(z.string().min(1).max(512)).max(MAX_RELAY_KEYS).describe('keys of events'),
+  keys: z.array(z.string().min(1).max(512)).max(MAX_RELAY_KEYS).describe('the keys of the events to look up'),
 })
 
 export const relayAnswer = z.object({
   states: z
     .record(z.string(), z.enum(['delivered', 'held', 'unknown']))
-    .describe('by key: whether any channel has it, it waits here, or nothing is known of it'),
+    .describe('for each key, whether the event was delivered to a channel, is queued here, or is unknown'),
 })
 
 export type Hook = {
@@ -77,33 +77,33 @@ export const HOOKS = {
   alertmanager: {
     method: 'POST',
     path: '/hooks/alertmanager',
-    says: 'The webhook of an Alertmanager, version 4. Each alert is looked at by itself; unknown fields are kept.',
+    says: 'Receives Alertmanager webhooks (version 4). Each alert is validated separately, and unknown fields are kept.',
     answer: hookAnswer,
   },
   proxmox: {
     method: 'POST',
     path: '/hooks/proxmox',
-    says: 'The webhook target of Proxmox notifications, with the template of docs/hooks.md.',
+    says: 'Receives Proxmox notifications that use the template in docs/hooks.md.',
     answer: hookAnswer,
   },
   generic: {
     method: 'POST',
     path: '/hooks/generic',
-    says: 'One alert of a script or a program, in the watchdog’s own format. What does not fit is named in the answer, and the alert is accepted anyway where it has a name.',
+    says: 'Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.',
     body: genericAlert,
     answer: hookAnswer,
   },
   heartbeats: {
     method: 'POST or GET',
     path: '/heartbeats/:name',
-    says: 'A sign of life of somebody who is expected under this name. A body is optional, and one that is not understood is a sign of life, too.',
+    says: 'Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.',
     body: heartbeatBody,
     answer: heartbeatAnswer,
   },
   relay: {
     method: 'POST',
     path: '/relay/states',
-    says: 'For the other relay, with the token that both share: where events stand here.',
+    says: 'Returns the delivery state of events to the other relay. It requires the token that both relays share.',
     body: relayQuestion,
     answer: relayAnswer,
   },

@@ -68,7 +68,7 @@ The socket accepts every call from anyone who may open it. Anyone who reaches th
 Responses may gain fields. An optional field is missing if it has no value.`
 
 const HOOK_ACCESS =
-  'Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.'
+  'Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.'
 
 const SECURITY_SCHEMES = {
   token: { type: 'http', scheme: 'bearer', description: 'An API token from `proxmox-watchdog tokens add`.' },

@@ -6,15 +6,18 @@ const instance = z.object({
   role: z.enum(['leader', 'follower', 'detached', 'observer', 'not-responding', 'unknown']),
   version: z.string(),
   url: z.string().optional(),
-  heard: past.describe('when it was last seen in etcd'),
-  hostsUp: z.int().optional().describe('how many hosts it sees up; missing without a fresh report'),
+  heard: past.describe('when the instance was last seen in etcd'),
+  hostsUp: z
+    .int()
+    .optional()
+    .describe('the number of hosts that the instance sees as up; missing without a recent report'),
   problems: z.array(z.string()),
-  differences: z.array(z.string()).describe('where its configuration differs from that of this instance'),
+  differences: z.array(z.string()).describe('the settings in which its configuration differs from this instance’s'),
 })
 export type Instance = z.infer<typeof instance>
 
 export const pair = z.object({
-  name: z.string().describe('this instance'),
+  name: z.string().describe('the name of this instance'),
   role: z.enum(['leader', 'follower', 'detached']),
   leader: z.object({ name: z.string(), url: z.string().optional(), since: past.optional() }).optional(),
   etcdError: z.string().optional().describe('why etcd cannot be used'),

@@ -6,19 +6,19 @@ import { forMs, line, past } from './values.ts'
 const patchedGuest = z.strictObject({
   name: line(255),
   state: z.enum(PATCH_STATES),
-  step: line(200).optional().describe('the task that runs, or the one that failed'),
+  step: line(200).optional().describe('the running task, or the one that failed'),
   error: line(600).optional(),
-  packages: z.int().min(0).optional().describe('how many were due'),
+  packages: z.int().min(0).optional().describe('the number of packages to update'),
   held: z.int().min(0).optional().describe('packages that apt held back'),
   reboot: z.enum(['done', 'due']).optional(),
   wayBack: line(600).optional().describe('how to undo the change'),
-  skipped: line(200).optional().describe('why it cannot be patched'),
+  skipped: line(200).optional().describe('why the guest cannot be patched'),
 })
 
 export const patchReport = z.strictObject({
   run: z.string().regex(/^[\w-]{1,64}$/, 'letters, digits, _ and - are expected, at most 64'),
   playbook: line(255).optional(),
-  guests: z.array(patchedGuest).default([]).describe('those that have changed'),
+  guests: z.array(patchedGuest).default([]).describe('the guests whose state has changed'),
   ended: z.boolean().optional(),
   error: line(600).optional().describe('why the run ended before its playbook did'),
 })
@@ -28,7 +28,7 @@ export const patchRun = z.object({
   playbook: z.string().optional(),
   state: z.enum(['running', 'succeeded', 'failed']),
   started: past,
-  reported: past.describe('the last report; of a finished run, its end'),
+  reported: past.describe('the time of the last report, which is the end time of a finished run'),
   sentence: z.string(),
   guests: z.array(patchedGuest),
 })
@@ -67,7 +67,7 @@ export const PATCHING_ROUTES = {
     method: 'POST',
     path: '/api/v1/patching/reports',
     on: 'socket',
-    says: 'Takes the progress of an Ansible run. The end of a run sends its summary, once.',
+    says: 'Records the progress of an Ansible run. When the run ends, its summary is sent once.',
     body: patchReport,
     answer: outcome,
     noWith: 409,
@@ -78,12 +78,12 @@ export const PATCHING_ROUTES = {
     on: 'socket',
     says:
       'Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those ' +
-      'snapshots (`release`). Answers when the Proxmox task has ended.',
+      'snapshots (`release`). Responds when the Proxmox task has ended.',
     body: restorePointRequest,
     answer: outcome.extend({
       snapshot: z.string().optional(),
       wayBack: z.string().optional(),
-      rollsBack: z.boolean().optional().describe('it may be rolled back automatically'),
+      rollsBack: z.boolean().optional().describe('whether the guest may be rolled back automatically'),
       runsWatchdog: z.boolean().optional(),
     }),
     noWith: 409,

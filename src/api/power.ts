@@ -5,22 +5,22 @@ export const problem = z.object({ code: z.string(), sentence: z.string() })
 
 export const outlet = z.object({
   device: z.string(),
-  outlet: z.string().describe('as configured: a number or name for a strip, empty for a BMC'),
-  label: z.string().optional().describe('from the configuration'),
-  alias: z.string().optional().describe('what the device calls it'),
-  host: z.string().optional().describe('the host that it feeds'),
+  outlet: z.string().describe('the configured number or name of the outlet; empty for a BMC'),
+  label: z.string().optional().describe('the label from the configuration'),
+  alias: z.string().optional().describe('the name of the outlet on the device'),
+  host: z.string().optional().describe('the host that the outlet powers'),
   cluster: z.string().optional(),
-  level: z.int().optional().describe('among the devices of its host: 0 is the first choice, 1 its fallback'),
+  level: z.int().optional().describe('the rank among the host’s power devices: 0 is the primary, 1 the fallback'),
   state: z.enum(['on', 'off', 'unknown']),
   watts: z.number().optional(),
-  maxWatts: z.number().optional().describe('its configured limit'),
+  maxWatts: z.number().optional().describe('the configured power limit'),
   overLimit: z.boolean(),
-  protected: z.boolean().describe('never switched but by hand with --protected'),
-  read: past.optional().describe('when it was last read'),
-  offByUs: z.boolean().describe('the watchdog turned it off and must turn it on again'),
-  deviceTimer: future.optional().describe('when a timer inside the device turns it on'),
+  protected: z.boolean().describe('whether the outlet can only be switched manually, with --protected'),
+  read: past.optional().describe('when the outlet was last read'),
+  offByUs: z.boolean().describe('whether the watchdog turned the outlet off and must turn it on again'),
+  deviceTimer: future.optional().describe('when a timer inside the device will turn the outlet on'),
   offByPersonSince: past.optional(),
-  tripped: z.string().optional().describe('why the protection of its device has turned it off'),
+  tripped: z.string().optional().describe('why the device’s own protection turned the outlet off'),
   offOnPurpose: z.object({ by: z.string(), since: past }).optional(),
 })
 export type Outlet = z.infer<typeof outlet>
@@ -28,13 +28,13 @@ export type Outlet = z.infer<typeof outlet>
 export const device = z.object({
   name: z.string(),
   driver: z.string(),
-  reachable: z.boolean().nullable().describe('null until it was tried'),
+  reachable: z.boolean().nullable().describe('null until the device has been checked'),
   since: past.optional(),
-  failures: z.int().describe('failed checks in a row'),
-  identityOk: z.boolean().optional().describe('whether it is the device that was pinned'),
+  failures: z.int().describe('the number of consecutive failed checks'),
+  identityOk: z.boolean().optional().describe('whether the device matches the pinned identity'),
   pinned: z.object({ deviceId: z.string(), model: z.string(), since: past }).optional(),
   lastError: problem.optional(),
-  faults: z.array(problem).optional().describe('why outlets that feed hosts cannot be relied on'),
+  faults: z.array(problem).optional().describe('faults that make the outlets of hosts unreliable'),
 })
 export type Device = z.infer<typeof device>
 
@@ -45,10 +45,10 @@ export const leg = z.object({
   device: z.string(),
   outlet: z.string(),
   step: z.enum(['planned', 'arming', 'turning-off', 'off', 'turning-on', 'settling', 'on']),
-  attempts: z.int().describe('tries of the present step'),
-  state: z.enum(['on', 'off', 'unknown']).optional().describe('as last read'),
+  attempts: z.int().describe('the number of attempts at the current step'),
+  state: z.enum(['on', 'off', 'unknown']).optional().describe('the most recently read state'),
   watts: z.number().optional(),
-  owesOn: z.boolean().describe('the watchdog turned it off, and it is not yet verified on'),
+  owesOn: z.boolean().describe('whether the watchdog turned the outlet off and has not yet verified that it is on'),
   deviceTimer: future.optional(),
   lastError: problem.optional(),
 })
@@ -60,8 +60,8 @@ export const operation = z.object({
   purpose: z.string(),
   reason: z.string(),
   barrier: z.enum(['checking', 'all-off', 'holding', 'all-on', 'stuck']),
-  level: z.int().describe('0 is the first choice of power devices, 1 its fallback'),
-  basis: z.array(z.string()).describe('the evidence that decided'),
+  level: z.int().describe('the power devices in use: 0 is the primary, 1 the fallback'),
+  basis: z.array(z.string()).describe('the evidence for the decision'),
   created: past,
   holdMs: z.number(),
   holdEnds: future.optional(),
@@ -81,8 +81,8 @@ export const request = z.object({
   goal: z.enum(['on', 'off', 'cycle', 'hands-off']),
   blocks: z.array(z.string()),
   made: past,
-  ends: future.optional().describe('missing where only its owner ends it'),
-  renewed: z.boolean().describe('it ends unless its owner renews it'),
+  ends: future.optional().describe('when the request expires; missing if it lasts until it is released'),
+  renewed: z.boolean().describe('whether the request expires unless its owner renews it'),
 })
 export type PowerRequest = z.infer<typeof request>
 
@@ -96,17 +96,22 @@ const switchOrder = z
     target: name.describe('a host, or DEVICE/OUTLET'),
     goal: z.enum(['on', 'off', 'cycle']),
     reason,
-    protected: z.boolean().default(false).describe('switch it even though the outlet is protected'),
-    verify: z.boolean().optional().describe('a supervised cycle that proves the mapping'),
-    holdMs: z.int().min(0).max(86_400_000).optional().describe('between OFF and ON, instead of the configured time'),
+    protected: z.boolean().default(false).describe('switch the outlet even if it is protected'),
+    verify: z.boolean().optional().describe('run a supervised cycle that verifies the outlet mapping'),
+    holdMs: z
+      .int()
+      .min(0)
+      .max(86_400_000)
+      .optional()
+      .describe('the time between OFF and ON; overrides the configured time'),
     untilMs: z
       .union([forMs, z.literal('release')])
       .optional()
-      .describe('for `off`, and needed there: how long it stays off, or `release`'),
+      .describe('required for `off`: how long the outlet stays off, or `release` for no limit'),
   })
   .refine((order) => order.goal !== 'off' || order.untilMs !== undefined, {
     path: ['untilMs'],
-    message: 'an OFF needs to know how long: milliseconds, or "release"',
+    message: 'turning off requires a duration in milliseconds, or "release"',
   })
   .refine((order) => order.verify !== true || order.goal === 'cycle', {
     path: ['verify'],
@@ -129,5 +134,8 @@ export const orderAnswer = z.object({
   ok: z.boolean(),
   code: z.string(),
   sentence: z.string(),
-  operation: z.string().optional().describe('the ID of the power operation that carries it out, if it has started'),
+  operation: z
+    .string()
+    .optional()
+    .describe('the ID of the power operation that carries out the order, if it has started'),
 })

@@ -7,10 +7,10 @@ const causes = Object.keys(REBOOT_CAUSES) as [RebootCause, ...RebootCause[]]
 const cause = z.enum(causes)
 
 export const rebootVerdict = z.object({
-  cause: cause.describe('stable; docs/reboots.md says what each means and what to do'),
+  cause: cause.describe('a stable code; docs/reboots.md explains each cause and what to do'),
   confidence: z
     .enum(['certain', 'probable', 'possible'])
-    .describe('`certain`: the record itself says it. `possible`: a guess worth a look'),
+    .describe('`certain` means that the logs state the cause, and `possible` means a plausible guess'),
   sentence: z.string(),
   lines: z
     .array(
@@ -18,36 +18,36 @@ export const rebootVerdict = z.object({
         source: z
           .enum(['previous', 'current', 'copy', 'netconsole', 'peers', 'watchdog'])
           .describe(
-            '`previous` and `current`: the journals of the boot that ended and of the next. `copy`: the watchdog’s copy',
+            '`previous` and `current` are the journals before and after the reboot, and `copy` is the watchdog’s copy',
           ),
         text: z.string(),
       }),
     )
-    .describe('what shows it'),
-  missing: z.array(z.string()).describe('missing evidence that would have shown more'),
-  couldBe: z.array(cause).describe('causes that leave the same record'),
-  before: cause.optional().describe('why it was dead or down before its power was cut'),
+    .describe('the log lines that show the cause'),
+  missing: z.array(z.string()).describe('unavailable evidence that could have narrowed down the cause'),
+  couldBe: z.array(cause).describe('other causes that leave the same evidence'),
+  before: cause.optional().describe('why the node was down before its power was cut'),
 })
 export type RebootVerdictReport = z.infer<typeof rebootVerdict>
 
 export const reboot = rebootVerdict.extend({
   boot: z.int().describe('-1 is the newest, -2 the one before'),
-  bootId: z.string().optional().describe('of the boot that began'),
+  bootId: z.string().optional().describe('the ID of the new boot'),
   began: past.describe('when the new boot began'),
-  lastLife: past.optional().describe('the last sign of life of the boot before'),
+  lastLife: past.optional().describe('the last sign of life before the reboot'),
 })
 export type Reboot = z.infer<typeof reboot>
 
 export const reboots = z.object({
   cluster: z.string(),
   node: z.string(),
-  host: z.string().optional().describe('the host of the configuration that it is'),
+  host: z.string().optional().describe('the name of the node’s host in the configuration'),
   reboots: z.array(reboot).describe('newest first'),
 })
 export type Reboots = z.infer<typeof reboots>
 
 export const rebootsQuery = z.strictObject({
-  boot: z.coerce.number().int().min(-50).max(-1).optional().describe('only this one: -1 is the newest'),
+  boot: z.coerce.number().int().min(-50).max(-1).optional().describe('return only this reboot; -1 is the newest'),
 })
 
 /**
@@ -60,8 +60,8 @@ export const REBOOT_ROUTES = {
     path: '/api/v1/nodes/:node/reboots',
     on: 'socket',
     says:
-      'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or the host that it is. ' +
-      'Looks into the newest reboot where nobody has, which may take some seconds.',
+      'Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. ' +
+      'If the newest reboot has not been analysed yet, that happens now and may take a few seconds.',
     query: rebootsQuery,
     answer: reboots,
   },

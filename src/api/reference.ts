@@ -11,17 +11,21 @@ export function renderCodesReference(): string {
   )
   const alerts = Object.entries<OwnAlert>(OWN_ALERTS).map(([name, alert]) => {
     const after =
-      alert.kind === 'notice' ? 'at once, once' : alert.forMs === 0 ? 'at once' : `after ${spell(alert.forMs)}`
+      alert.kind === 'notice'
+        ? 'immediately, one time'
+        : alert.forMs === 0
+          ? 'immediately'
+          : `after ${spell(alert.forMs)}`
     return `| [${name}](runbook.md#${name.toLowerCase()}) | ${alert.severity} | ${after} | ${alert.means} |`
   })
   return `# Codes
 
 Generated from \`src/core/codes.ts\` and \`src/core/alert-catalog/table.ts\` by \`npm run generate\`; do not edit. Codes are stable: they are metric labels and
-what programs may test for.
+programs may rely on them.
 
 ## Guards
 
-Reasons not to begin cutting power. A guard never stops an ON. [holds.md](holds.md) shows which of them also hold back other actions.
+A guard is a reason not to cut power. It never prevents turning power on. [holds.md](holds.md) shows which of them also hold back other actions.
 
 | code | meaning |
 |---|---|

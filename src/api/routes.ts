@@ -15,16 +15,26 @@ import { UPS_ROUTES } from './ups.ts'
 const reloadAnswer = z.object({ ok: z.boolean(), sentence: z.string() })
 
 export const backupRequest = z.strictObject({
-  file: z.string().max(4096).startsWith('/', 'an absolute path is expected').describe('must not exist yet'),
+  file: z
+    .string()
+    .max(4096)
+    .startsWith('/', 'an absolute path is expected')
+    .describe('the path of the backup file, which must not exist yet'),
 })
 
 const backupAnswer = z.object({ file: z.string() })
 
-const exported = z.unknown().describe('the situation as `plan FILE` reads it; holds no secret')
+const exported = z.unknown().describe('the situation in the format that `plan FILE` reads; it contains no secrets')
 
 /** All routes of the API. The server, the command-line client and the OpenAPI document are derived from this table. */
 export const ROUTES = {
-  status: { method: 'GET', path: '/api/v1/status', on: 'both', says: 'Everything at a glance.', answer: status },
+  status: {
+    method: 'GET',
+    path: '/api/v1/status',
+    on: 'both',
+    says: 'The overall status of the watchdog, its hosts and its power devices.',
+    answer: status,
+  },
   host: {
     method: 'GET',
     path: '/api/v1/hosts/:host',
@@ -36,7 +46,7 @@ export const ROUTES = {
     method: 'GET',
     path: '/api/v1/events',
     on: 'both',
-    says: 'The history of what happened.',
+    says: 'The event history.',
     query: eventsQuery,
     answer: events,
   },
@@ -54,7 +64,7 @@ export const ROUTES = {
     on: 'socket',
     says:
       'Events as they happen, as server-sent events: `id` is the event’s id, `data` one event. ' +
-      'With `after` those stored since come first, so that nothing is missed over a reconnect.',
+      'With `after`, stored events are sent first, so that none is missed after a reconnect.',
     query: streamQuery,
     answer: event,
     stream: true,
@@ -63,7 +73,7 @@ export const ROUTES = {
     method: 'POST',
     path: '/api/v1/orders',
     on: 'socket',
-    says: 'Orders something: switch, pause, resume, maintenance, clear a lockout, accept a replaced device, postpone a power failure stage.',
+    says: 'Submits an order to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.',
     body: order,
     answer: orderAnswer,
     noWith: 409,
@@ -72,7 +82,7 @@ export const ROUTES = {
     method: 'POST',
     path: '/api/v1/reload',
     on: 'socket',
-    says: 'Reads the configuration again. A refused one leaves the old in force.',
+    says: 'Reloads the configuration. If the new one is invalid, the old one stays in effect.',
     answer: reloadAnswer,
     noWith: 409,
   },
@@ -88,7 +98,7 @@ export const ROUTES = {
     method: 'GET',
     path: '/api/v1/export',
     on: 'socket',
-    says: 'The situation as a file for `plan`.',
+    says: 'Exports the current situation as a file for `plan`.',
     answer: exported,
   },
   openApi: {

@@ -10,12 +10,12 @@ export const session = z.object({
     })
     .optional()
     .describe('missing without a login'),
-  mayRead: z.boolean().describe('whether the page may be read'),
+  mayRead: z.boolean().describe('whether the caller may view the page'),
   mayAct: z.boolean(),
   csrf: z.string().optional().describe('to be sent as `X-CSRF-Token` with every POST; API tokens need none'),
   logins: z.object({
-    password: z.boolean().describe('false until `users add` has made an account'),
-    openId: z.object({ label: z.string() }).optional().describe('the identity provider, where one is configured'),
+    password: z.boolean().describe('false until an account has been created with `users add`'),
+    openId: z.object({ label: z.string() }).optional().describe('the identity provider, if one is configured'),
   }),
   problem: z.string().optional().describe('why the last login by OpenID Connect or by the proxy was refused'),
 })
@@ -32,7 +32,7 @@ export const SESSION_ROUTES = {
     method: 'GET',
     path: '/api/v1/session',
     on: 'port',
-    says: 'Who is calling, what they may do, and the ways to log in. Open to everybody.',
+    says: 'The caller’s identity and permissions, and the available login methods. It needs no login.',
     answer: session,
   },
   login: {

@@ -87,6 +87,6 @@ export function parseSituation(
   if (parsed.success) return { ok: true, situation: parsed.data as unknown as Situation }
   const sentences = parsed.error.issues
     .slice(0, 10)
-    .map(({ path, message }) => `${path.join('.') || 'the whole'}: ${message}`)
+    .map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`)
   return { ok: false, sentences }
 }

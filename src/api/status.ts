@@ -6,25 +6,25 @@ import { device, operation, outlet, request } from './power.ts'
 import { future, instant, past, trouble } from './values.ts'
 
 export const health = z.object({
-  live: z.boolean().describe('the loop is running and the state can be written'),
-  ready: z.boolean().describe('the first round has also finished'),
-  reasons: z.array(z.string()).describe('a sentence for each thing that is wrong'),
+  live: z.boolean().describe('whether the probe loop is running and the state can be written'),
+  ready: z.boolean().describe('whether the watchdog is live and has finished its first round'),
+  reasons: z.array(z.string()).describe('a message for each problem'),
   loopLagMs: z.number().describe('how late the last round started'),
   lastRound: past.optional(),
   rounds: z.int().describe('rounds since the process started'),
   lateRounds: z.int().describe('rounds that started late or were lost'),
   storeWritable: z.boolean(),
-  proved: proved.optional().describe('whether everything was seen to work, as reported in heartbeats'),
+  proved: proved.optional().describe('the result of the self-check that outgoing heartbeats report'),
   alerting: alertingBrief.optional().describe('the health of alerting'),
 })
 export type Health = z.infer<typeof health>
 
 export const probe = z.object({
   name: z.string(),
-  proves: z.enum(['kernel', 'userland', 'none']).describe('what a reply proves to be alive'),
+  proves: z.enum(['kernel', 'userland', 'none']).describe('the part of the host that a reply proves to be alive'),
   says: z.enum(['life', 'silence', 'probe-broken']).optional(),
   detail: z.string().optional(),
-  noSuchName: z.boolean().optional().describe('its address is a name that does not resolve'),
+  noSuchName: z.boolean().optional().describe('whether the host’s address is a name that does not resolve'),
   asked: past.optional(),
   durationMs: z.number().optional(),
 })
@@ -39,7 +39,7 @@ export const host = z.object({
   cluster: z.string(),
   verdict: z.enum(['up', 'wedged', 'down', 'unknown']),
   since: past.optional(),
-  failures: z.int().describe('rounds in a row without a reply'),
+  failures: z.int().describe('the number of consecutive rounds without a reply'),
   failureThreshold: z.int(),
   lastLife: past.optional(),
   probes: z.array(probe),
@@ -58,15 +58,18 @@ export const host = z.object({
   bootGraceUntil: future.optional(),
   mapping: z.object({
     verified: past.optional(),
-    proven: z.array(z.string()).optional().describe('outlets that fed it in a verified cycle or a recovery'),
-    verifying: future.optional().describe('a supervised cycle waits until then for the host to answer'),
+    proven: z
+      .array(z.string())
+      .optional()
+      .describe('the outlets that a verified cycle or a recovery has shown to power the host'),
+    verifying: future.optional().describe('the deadline for the host to respond in a supervised cycle'),
     suspect: z.object({ since: past, sentence: z.string() }).optional(),
-    doubts: z.array(refusal).optional().describe('what its devices say against its configured outlets'),
+    doubts: z.array(refusal).optional().describe('device readings that contradict the configured outlets'),
   }),
   runsHere: z.boolean(),
-  watchedOnly: z.boolean().describe('it has no power device'),
+  watchedOnly: z.boolean().describe('true if the host has no power device'),
   outlets: z.array(outlet),
-  holds: z.array(refusal).describe('the guards that hold now'),
+  holds: z.array(refusal).describe('the guards that currently block a power cycle'),
   heldSince: past.optional(),
   next: next.optional().describe('missing for a healthy host with nothing pending'),
 })
@@ -74,8 +77,10 @@ export type Host = z.infer<typeof host>
 
 export const hostReport = z.object({
   host,
-  sentence: z.string().optional().describe('where it stands'),
-  guards: z.array(refusal.extend({ holds: z.boolean() })).describe('every guard that applies, holding or not'),
+  sentence: z.string().optional().describe('a summary of the host’s state'),
+  guards: z
+    .array(refusal.extend({ holds: z.boolean() }))
+    .describe('every guard that applies, whether or not it blocks a power cycle'),
   operations: z.array(operation),
   requests: z.array(request),
 })
@@ -85,7 +90,7 @@ export type Probe = z.infer<typeof probe>
 export const reference = z.object({
   name: z.string(),
   address: z.string(),
-  answers: z.boolean().nullable().describe('null until it was asked'),
+  answers: z.boolean().nullable().describe('whether the reference responds; null until it has been probed'),
   probes: z.array(probe),
 })
 
@@ -93,26 +98,23 @@ export const status = z.object({
   version: z.string(),
   at: instant,
   started: past,
-  configuration: z.string().describe('the file, or `environment`'),
-  mode: z.enum(['dry-run', 'act']).describe('what is in force'),
-  dryRunForced: z.string().optional().describe('why it does not act although it is configured to'),
+  configuration: z.string().describe('the path of the configuration file, or `environment`'),
+  mode: z.enum(['dry-run', 'act']).describe('the mode in effect'),
+  dryRunForced: z.string().optional().describe('why dry-run is in effect although the configured mode is `act`'),
   round: z.object({ number: z.int(), intervalMs: z.number(), started: past.optional() }),
   health,
-  pair: pair.optional().describe('who leads, and how the instances are; missing on one that runs alone'),
+  pair: pair.optional().describe('the leader and the state of each instance; missing if this instance runs alone'),
   referencesAnswer: z.boolean().nullable(),
-  selfIsolated: past.optional().describe('since when no reference answers'),
+  selfIsolated: past.optional().describe('when the last reference stopped responding'),
   storms: z.array(z.object({ cluster: z.string(), since: past })),
   brokenProbes: z.array(z.string()).describe('probes that are broken'),
-  troubles: z
-    .array(trouble)
-    .optional()
-    .describe('what is wrong with hosts, power and clusters, the worst first; empty where nothing is'),
+  troubles: z.array(trouble).optional().describe('the problems with hosts, power and clusters, most severe first'),
   hosts: z.array(host),
   references: z.array(reference),
   devices: z.array(device),
-  otherOutlets: z.array(outlet).describe('outlets that feed no host'),
+  otherOutlets: z.array(outlet).describe('outlets that power no host'),
   operations: z.array(operation).describe('power operations in progress'),
   requests: z.array(request).describe('active power requests'),
-  events: z.array(event).describe('the last few, oldest first'),
+  events: z.array(event).describe('the most recent events, oldest first'),
 })
 export type Status = z.infer<typeof status>

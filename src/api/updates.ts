@@ -11,7 +11,7 @@ const objections = z
     z.object({
       code: z.string(),
       sentence: z.string(),
-      lasting: z.boolean().optional().describe('a run does not wait for it to pass'),
+      lasting: z.boolean().optional().describe('true if a run does not wait for this objection to clear'),
     }),
   )
   .readonly()
@@ -28,10 +28,10 @@ const hostUpdate = z.object({
   host: z.string(),
   step: z.enum(HOST_STEPS),
   since: past.describe('when the step began'),
-  tookMs: z.number().optional().describe('once it is finished'),
+  tookMs: z.number().optional().describe('how long the update took, once it has finished'),
   result: z
     .enum(['not-updated', 'incomplete', 'updated', 'up-to-date'])
-    .describe('`incomplete`: it may have been changed, and is not verified'),
+    .describe('`incomplete` means that the host may have been changed and was not verified'),
   packages: z.number().optional(),
   rebootReasons: sentences,
   guests: z.array(placement.extend({ step: z.enum(['leaving', 'away', 'back', 'left']) })),
@@ -45,14 +45,14 @@ const updateRun = z.object({
   state: z
     .enum(RUN_STATES)
     .describe('`waiting` continues by itself; `paused` (by a person) and `stopped` (by a failure) need `resume`'),
-  code: z.string().optional().describe('why it is waiting, paused or stopped'),
-  sentence: z.string().describe('what it is doing, or how it ended'),
+  code: z.string().optional().describe('why the run is waiting, paused or stopped'),
+  sentence: z.string().describe('what the run is doing, or how it ended'),
   securityOnly: z.boolean(),
   started: past,
   ended: past.optional(),
-  leftMs: z.number().optional().describe('estimated from the hosts that are done'),
-  leftovers: sentences.describe('what a live run has changed and not undone yet'),
-  hosts: z.array(hostUpdate).describe('in their order'),
+  leftMs: z.number().optional().describe('the remaining time, estimated from the finished hosts'),
+  leftovers: sentences.describe('the temporary changes that an active run has not undone yet'),
+  hosts: z.array(hostUpdate).describe('in the order in which they are updated'),
 })
 export type UpdateRunAnswer = z.infer<typeof updateRun>
 
@@ -62,11 +62,11 @@ const updates = z.object({
       hosts: z.array(z.string()).readonly(),
       automatic: z.boolean(),
       windows: sentences,
-      opens: future.optional().describe('missing while a run may begin'),
+      opens: future.optional().describe('when the next window opens; missing while a run may start'),
     })
     .optional()
-    .describe('missing where updates are not configured'),
-  run: updateRun.optional().describe('the live run, or else the last one'),
+    .describe('missing if updates are not configured'),
+  run: updateRun.optional().describe('the active run, or else the most recent one'),
 })
 export type Updates = z.infer<typeof updates>
 
@@ -85,7 +85,7 @@ const updatePlan = z.object({
           .array(z.object({ name: z.string(), from: z.string().optional(), to: z.string() }))
           .readonly()
           .optional()
-          .describe('missing where the host could not be checked'),
+          .describe('missing if the host could not be checked'),
         rebootReasons: sentences,
         ifRebootHangs: z.string().optional(),
         guests: z.array(placement).readonly(),
@@ -111,7 +111,10 @@ export const UPDATE_REQUESTS = {
   run: updateOptions.extend({ by }),
   pause: z.strictObject({ by }),
   resume: z.strictObject({ by, now }),
-  abort: z.strictObject({ by, force: z.boolean().optional().describe('end at once, and undo nothing') }),
+  abort: z.strictObject({
+    by,
+    force: z.boolean().optional().describe('end the run immediately without undoing its changes'),
+  }),
 }
 
 const answer = z.object({ ok: z.boolean(), code: z.string(), sentence: z.string() })
@@ -132,7 +135,7 @@ export const UPDATE_ROUTES = {
     method: 'GET',
     path: '/api/v1/updates',
     on: 'both',
-    says: 'Rolling updates of hosts: the schedule, and the live or last run.',
+    says: 'The schedule of rolling host updates, and the active or most recent run.',
     answer: updates,
   },
   updateHistory: {
@@ -146,7 +149,7 @@ export const UPDATE_ROUTES = {
     method: 'POST',
     path: '/api/v1/updates/plan',
     on: 'socket',
-    says: 'What a rolling update would do, and what speaks against it. Runs `apt-get update` on the hosts, which may take minutes.',
+    says: 'Shows what a rolling update would do, and what would block it. Runs `apt-get update` on the hosts, which may take minutes.',
     body: updateOptions,
     answer: updatePlan,
   },

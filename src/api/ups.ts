@@ -5,10 +5,10 @@ import { future, instant, past } from './values.ts'
 const unit = z.object({
   name: z.string(),
   supply: z.enum(['mains', 'battery', 'unknown']),
-  since: past.optional().describe('since when it is that'),
-  heard: z.boolean().describe('whether it responded recently'),
-  why: z.string().optional().describe('why it is not responding'),
-  status: z.array(z.string()).describe('as NUT reports it: OL, OB, LB ...'),
+  since: past.optional().describe('when the UPS switched to this supply'),
+  heard: z.boolean().describe('whether the UPS responded recently'),
+  why: z.string().optional().describe('why the UPS is not responding'),
+  status: z.array(z.string()).describe('the NUT status flags, such as OL, OB and LB'),
   chargePercent: z.number().optional(),
   runtimeMs: z.number().optional(),
   loadPercent: z.number().optional(),
@@ -19,25 +19,25 @@ export type UpsUnit = z.infer<typeof unit>
 
 const stage = z.object({
   name: z.string(),
-  postponedTo: future.optional().describe('when it begins, if an operator has postponed it'),
+  postponedTo: future.optional().describe('when the stage begins, if an operator has postponed it'),
   begun: past.optional(),
   why: z.string().optional(),
-  committed: z.boolean().describe('from here on it is finished whatever mains does'),
+  committed: z.boolean().describe('whether the stage will be completed even if mains returns'),
   finished: past.optional(),
-  waits: z.string().optional().describe('why it waits for the last one'),
+  waits: z.string().optional().describe('why the stage is deferred until the last stage'),
 })
 
 const outage = z.object({
   id: z.string(),
   started: instant,
   ended: instant.optional(),
-  stage: z.enum(['on-battery', 'returning', 'over']).describe('of the power failure as a whole'),
+  stage: z.enum(['on-battery', 'returning', 'over']).describe('the state of the power failure as a whole'),
   dryRun: z.boolean(),
-  stages: z.array(stage).describe('of the shutdown plan'),
+  stages: z.array(stage).describe('the stages of the shutdown plan'),
   hosts: z.array(z.object({ host: z.string(), step: z.string(), since: past, error: z.string().optional() })),
   guests: z.array(z.object({ guest: z.string(), name: z.string(), node: z.string(), step: z.string() })),
   clusters: z.array(z.object({ cluster: z.string(), ha: z.string(), ceph: z.string() })),
-  report: z.string().optional().describe('once it is over'),
+  report: z.string().optional().describe('a summary, once the power failure is over'),
   story: z.array(z.object({ at: instant, sentence: z.string() })),
 })
 export type UpsOutage = z.infer<typeof outage>
@@ -46,7 +46,7 @@ export const upsAnswer = z.object({
   configured: z.boolean(),
   units: z.array(unit),
   outage: outage.optional().describe('the current power failure'),
-  ended: z.array(outage).describe('those that are over, the newest first'),
+  ended: z.array(outage).describe('past power failures, newest first'),
 })
 export type UpsAnswer = z.infer<typeof upsAnswer>
 
@@ -84,14 +84,14 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/look',
     on: 'socket',
-    says: 'Polls every UPS now, for example after upsmon saw a change. Only the readings count, not the call.',
+    says: 'Polls every UPS now, for example after upsmon saw a change. Decisions depend only on the readings, not on this request.',
     answer: z.object({ ok: z.boolean() }),
   },
   rehearseUps: {
     method: 'POST',
     path: '/api/v1/ups/rehearse',
     on: 'socket',
-    says: 'Asks each UPS, API, shell and power device whether its part of the plan could be done, and does nothing.',
+    says: 'Checks that each UPS, API, shell and power device could do its part of the plan, without changing anything.',
     answer: z.object({ parts: z.array(rehearsedPart) }),
   },
   upsCommands: {
@@ -125,7 +125,7 @@ export const UPS_ROUTES = {
     method: 'POST',
     path: '/api/v1/ups/fsd',
     on: 'socket',
-    says: 'Sets FSD at upsd as the primary of a UPS: everybody who watches it shuts down now, mains or not.',
+    says: 'Sets FSD in upsd as the primary of a UPS. Every system that monitors the UPS shuts down now, even on mains.',
     body: upsForceRequest,
     answer: upsAnswerOf,
     noWith: 409,

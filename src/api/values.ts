@@ -11,7 +11,7 @@ export type Past = z.infer<typeof past>
 
 export const future = z.object({
   at: instant,
-  inMs: z.number().describe('milliseconds until then; negative where it is overdue'),
+  inMs: z.number().describe('milliseconds until then; negative if overdue'),
 })
 export type Future = z.infer<typeof future>
 
@@ -38,6 +38,6 @@ export const forMs = z
 
 export const trouble = z.object({
   severity: z.enum(['critical', 'warning']),
-  sentence: z.string().describe('what is wrong first'),
+  sentence: z.string().describe('a message that starts with the problem'),
 })
 export type Trouble = z.infer<typeof trouble>

@@ -124,7 +124,7 @@ export function nutText(state: State, now: At, control: UpsControl | undefined):
       // A duplicate sample would fail the whole scrape.
       if (!Number.isFinite(value) || !/^\w+$/.test(safe) || seen.has(safe)) continue
       seen.add(safe)
-      put(safe, `Variable ${name} of NUT.`, { ups: unit.name }, value)
+      put(safe, `Value of the NUT variable ${name}.`, { ups: unit.name }, value)
     }
   }
   return rendered(families)
@@ -140,7 +140,7 @@ function putDevice(ups: string, variables: Readonly<Record<string, string>>, put
       return [label, PRIVATE.includes(label) ? '' : (value ?? '')]
     }),
   )
-  put('device_info', 'What the UPS is.', { ups, ...labels }, 1)
+  put('device_info', 'Information about the UPS, as labels.', { ups, ...labels }, 1)
 }
 
 function rendered(families: ReadonlyMap<string, { help: string; samples: readonly [string, number][] }>): string {

@@ -4,7 +4,7 @@ const vantage = ['vantage', 'host'] as const
 export const INSTANCE_METRICS = {
   proxmox_watchdog_pair_leader: {
     type: 'gauge',
-    help: 'Whether this instance leads.',
+    help: 'Whether this instance is the leader.',
     labels: [],
   },
   proxmox_watchdog_pair_leader_since_timestamp_seconds: {
@@ -39,7 +39,7 @@ export const INSTANCE_METRICS = {
   },
   proxmox_watchdog_vantage_latency_seconds: {
     type: 'gauge',
-    help: 'The fastest reply of a host to an instance in its last round.',
+    help: 'Response time of the host’s fastest reply in the instance’s last round.',
     labels: vantage,
   },
   proxmox_watchdog_vantage_loss_ratio: {

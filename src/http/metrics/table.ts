@@ -24,35 +24,43 @@ const call = ['cluster', 'endpoint', 'section'] as const
 const CLUSTER_METRICS = {
   proxmox_watchdog_cluster_quorate: {
     type: 'gauge',
-    help: 'Whether the cluster has quorum, by the view that is believed; 0 where every node that answers says no.',
+    help: 'Whether the cluster has quorum according to the trusted view; 0 if no responding node has quorum.',
     labels: cluster,
   },
   proxmox_watchdog_cluster_quorum_margin: {
     type: 'gauge',
-    help: 'How many more nodes may fail, whichever they are, without losing quorum.',
+    help: 'Number of further nodes that can fail in the worst case without the cluster losing quorum.',
     labels: cluster,
   },
-  proxmox_watchdog_cluster_votes_present: { type: 'gauge', help: 'Votes present.', labels: cluster },
-  proxmox_watchdog_cluster_votes_needed: { type: 'gauge', help: 'Votes that quorum needs.', labels: cluster },
-  proxmox_watchdog_cluster_votes_expected: { type: 'gauge', help: 'Votes that are configured.', labels: cluster },
+  proxmox_watchdog_cluster_votes_present: {
+    type: 'gauge',
+    help: 'Number of votes present in the cluster.',
+    labels: cluster,
+  },
+  proxmox_watchdog_cluster_votes_needed: { type: 'gauge', help: 'Number of votes needed for quorum.', labels: cluster },
+  proxmox_watchdog_cluster_votes_expected: {
+    type: 'gauge',
+    help: 'Number of votes configured in the cluster.',
+    labels: cluster,
+  },
   proxmox_watchdog_cluster_qdevice_up: {
     type: 'gauge',
-    help: 'Whether the QDevice is connected, on every node that reports it; missing where there is none.',
+    help: 'Whether the QDevice is connected on every node that reports it; missing if there is no QDevice.',
     labels: cluster,
   },
   proxmox_watchdog_cluster_views_agree: {
     type: 'gauge',
-    help: 'Whether the nodes that were read lately agree on who is there and who has quorum; missing with fewer than two.',
+    help: 'Whether the recently polled nodes agree on membership and quorum; missing if fewer than two responded.',
     labels: cluster,
   },
   proxmox_watchdog_cluster_view_age_seconds: {
     type: 'gauge',
-    help: 'How old the own view of the node is; missing where it was never read.',
+    help: 'Age of the node’s own view of the cluster; missing if it was never read.',
     labels: node,
   },
   proxmox_watchdog_cluster_node_online: {
     type: 'gauge',
-    help: 'Whether the node is a member, by the view that is believed.',
+    help: 'Whether the node is a cluster member according to the trusted view.',
     labels: node,
   },
   proxmox_watchdog_cluster_losing_costs_quorum: {
@@ -62,22 +70,22 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_ha_armed: {
     type: 'gauge',
-    help: 'Whether HA is armed; missing before 9.2, which does not report it.',
+    help: 'Whether HA is armed; missing before Proxmox VE 9.2, which first reports it.',
     labels: cluster,
   },
   proxmox_watchdog_cluster_ha_service_state: {
     type: 'gauge',
-    help: 'The state of a service of HA: 1 for the one that holds, 0 for the others.',
+    help: 'State of the HA service: 1 for the current state, 0 for the others.',
     labels: ['cluster', 'service', 'node', 'state'],
   },
   proxmox_watchdog_cluster_guest_running: {
     type: 'gauge',
-    help: 'Whether the guest runs; missing if unknown, such as on an offline node.',
+    help: 'Whether the guest is running; missing if unknown, such as on an offline node.',
     labels: ['cluster', 'guest', 'name', 'node'],
   },
   proxmox_watchdog_guest_resets_total: {
     type: 'counter',
-    help: 'Expiries of the VM’s watchdog (cause watchdog or probable), and its resets by guests.recover (recovery).',
+    help: 'Resets of the VM by its own watchdog (cause watchdog or probable) or by guests.recover (cause recovery).',
     labels: ['cluster', 'guest', 'cause'],
   },
   proxmox_watchdog_cluster_storage_active: {
@@ -87,22 +95,22 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_storage_used_ratio: {
     type: 'gauge',
-    help: 'Used part of the storage, 0 to 1.',
+    help: 'Used fraction of the storage, from 0 to 1.',
     labels: storage,
   },
   proxmox_watchdog_cluster_backup_age_seconds: {
     type: 'gauge',
-    help: 'How long ago the last backup of the guest succeeded; missing if the task lists show none, and where its jobs are disabled.',
+    help: 'Time since the last successful backup of the guest; missing if the task lists show none or its jobs are disabled.',
     labels: guest,
   },
   proxmox_watchdog_cluster_guest_backed_up: {
     type: 'gauge',
-    help: 'Whether a backup job that is enabled covers the guest.',
+    help: 'Whether an enabled backup job covers the guest.',
     labels: guest,
   },
   proxmox_watchdog_cluster_replication_failures: {
     type: 'gauge',
-    help: 'Failed runs of the replication job in a row; missing while it is disabled.',
+    help: 'Consecutive failed runs of the replication job; missing while it is disabled.',
     labels: job,
   },
   proxmox_watchdog_cluster_replication_on_hold: {
@@ -117,17 +125,17 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_updates_pending: {
     type: 'gauge',
-    help: 'Packages that could be updated; missing without the privilege to read the list.',
+    help: 'Number of packages with pending updates; missing without the privilege to read the list.',
     labels: node,
   },
   node_reboot_required: {
     type: 'gauge',
-    help: 'Whether a newer kernel is installed than the one that runs.',
+    help: 'Whether a newer kernel than the running one is installed.',
     labels: node,
   },
   proxmox_watchdog_cluster_time_skew_seconds: {
     type: 'gauge',
-    help: 'The clock of the node minus that of the watchdog.',
+    help: 'Offset of the node’s clock from the watchdog’s clock; positive if the node is ahead.',
     labels: node,
   },
   proxmox_watchdog_cluster_certificate_expiry_timestamp_seconds: {
@@ -137,17 +145,17 @@ const CLUSTER_METRICS = {
   },
   proxmox_watchdog_cluster_api_calls_total: {
     type: 'counter',
-    help: 'Calls of the API of Proxmox, by what they were for.',
+    help: 'Requests to the Proxmox API, by section.',
     labels: call,
   },
   proxmox_watchdog_cluster_api_errors_total: {
     type: 'counter',
-    help: 'Calls that failed, by the code of the failure; only those that happened.',
+    help: 'Failed requests to the Proxmox API, by error code; a series appears at its first failure.',
     labels: [...call, 'code'],
   },
   proxmox_watchdog_cluster_api_call_duration_seconds: {
     type: 'gauge',
-    help: 'How long the last call took.',
+    help: 'Duration of the last request to the Proxmox API.',
     labels: call,
   },
 } as const satisfies Record<string, Metric>
@@ -160,7 +168,7 @@ const UPS_METRICS = {
   proxmox_watchdog_ups_heard: { type: 'gauge', help: 'Whether the UPS responded recently.', labels: ups },
   proxmox_watchdog_ups_heard_age_seconds: {
     type: 'gauge',
-    help: 'How long ago the UPS last responded; missing if it has not since the start.',
+    help: 'Time since the UPS last responded; missing if it has not responded since the process started.',
     labels: ups,
   },
   proxmox_watchdog_ups_on_battery: {
@@ -180,7 +188,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_ups_forced_shutdown: {
     type: 'gauge',
-    help: 'Whether the UPS has ordered a forced shutdown while the watchdog was running, until it was carried out.',
+    help: 'Whether a forced shutdown was ordered while the watchdog was running and has not been carried out yet.',
     labels: ups,
   },
   proxmox_watchdog_ups_test_failed: {
@@ -195,12 +203,12 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_ups_budget_need_seconds: {
     type: 'gauge',
-    help: 'Time needed to shut down everything on the UPS, by the measured times; missing where the plan shuts nothing down there.',
+    help: 'Time needed to shut down everything on the UPS, based on measured times; missing if the plan shuts down nothing on it.',
     labels: ups,
   },
   proxmox_watchdog_ups_budget_margin_seconds: {
     type: 'gauge',
-    help: 'Runtime of the battery beyond the shutdown time and the safety margin; below 0 it is too small.',
+    help: 'Battery runtime left after the shutdown time and the safety margin; negative if the battery is too small.',
     labels: ups,
   },
   proxmox_watchdog_power_failure: {
@@ -210,7 +218,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_seconds: {
     type: 'gauge',
-    help: 'How long the current power failure has lasted; 0 where there is none.',
+    help: 'Duration of the current power failure, or 0 if there is none.',
     labels: [],
   },
   proxmox_watchdog_power_failure_stage_begun: {
@@ -220,12 +228,12 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_failure_host_step: {
     type: 'gauge',
-    help: 'Where the host stands in the current power failure: 1 for that step, 0 for the others.',
+    help: 'Step of the host in the current power failure: 1 for the current step, 0 for the others.',
     labels: [...host, 'step'],
   },
   proxmox_watchdog_power_failure_host_not_back: {
     type: 'gauge',
-    help: 'Whether every way to start the host again was tried in vain.',
+    help: 'Whether every method of starting the host after a power failure has failed.',
     labels: host,
   },
   proxmox_watchdog_power_failure_return_stuck: {
@@ -235,7 +243,7 @@ const UPS_METRICS = {
   },
   proxmox_watchdog_power_plan_obstacles: {
     type: 'gauge',
-    help: 'How many things keep the plan for power failures from being carried out as it is meant (`ups plan` names them).',
+    help: 'Number of problems that would keep the power failure plan from working as intended; `ups plan` lists them.',
     labels: [],
   },
 } as const satisfies Record<string, Metric>
@@ -253,98 +261,98 @@ const none = [] as const
 export const METRICS = {
   proxmox_watchdog_host_up: {
     type: 'gauge',
-    help: 'Whether the verdict on the host is up; 0 for wedged, down and unknown.',
+    help: 'Whether the host is up; 0 if it is wedged, down or unknown.',
     labels: host,
   },
   proxmox_watchdog_host_verdict: {
     type: 'gauge',
-    help: 'The verdict on the host: 1 for the one that holds, 0 for the others.',
+    help: 'State of the host: 1 for the current verdict, 0 for the others.',
     labels: [...host, 'verdict'],
   },
   proxmox_watchdog_host_consecutive_failures: {
     type: 'gauge',
-    help: 'Rounds in a row in which the host gave no sign of life.',
+    help: 'Consecutive probe rounds in which the host did not respond.',
     labels: host,
   },
   proxmox_watchdog_host_last_life_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the host last gave a sign of life; missing where this process has seen none.',
+    help: 'When the host last responded; missing if it has not responded since the process started.',
     labels: host,
   },
   proxmox_watchdog_host_hands_off: {
     type: 'gauge',
-    help: 'Whether the host is in maintenance, or off because a person or a plan wants it so.',
+    help: 'Whether the host is in maintenance, or was turned off on purpose by an operator or a plan.',
     labels: host,
   },
   proxmox_watchdog_host_power_cycles_total: {
     type: 'counter',
-    help: 'Power cycles of the host that cut its power, for whatever reason.',
+    help: 'Power cycles of the host in which power was actually cut, for any reason.',
     labels: host,
   },
   proxmox_watchdog_host_outage_power_cycles: {
     type: 'gauge',
-    help: 'Power cycles of the host in its present outage; it outlives a restart.',
+    help: 'Power cycles of the host in its current outage; the count survives a restart of the watchdog.',
     labels: host,
   },
   proxmox_watchdog_host_power_cycle_limit: {
     type: 'gauge',
-    help: 'The limit of power cycles in one outage.',
+    help: 'Maximum number of power cycles in one outage.',
     labels: host,
   },
   proxmox_watchdog_host_would_power_cycles_total: {
     type: 'counter',
-    help: 'Power cycles that mode dry-run reported instead of carrying out.',
+    help: 'Power cycles that were only reported because of dry-run mode.',
     labels: host,
   },
   proxmox_watchdog_host_lockout: {
     type: 'gauge',
-    help: 'Whether the host has reached its limit of power cycles and waits for a person.',
+    help: 'Whether the host has reached its power cycle limit and needs an operator.',
     labels: host,
   },
   proxmox_watchdog_host_mapping_suspect: {
     type: 'gauge',
-    help: 'Whether what was seen contradicts the configured outlet of the host.',
+    help: 'Whether observations contradict the configured outlet of the host.',
     labels: host,
   },
   proxmox_watchdog_guard_refusals_total: {
     type: 'counter',
-    help: 'Times that a guard refused a power cycle of the host.',
+    help: 'Number of times a guard refused a power cycle of the host.',
     labels: [...host, 'guard'],
   },
   proxmox_watchdog_guard_holding: {
     type: 'gauge',
-    help: 'Guards that hold back a power cycle of the host now; only those that do are shown.',
+    help: 'Set to 1 for each guard that currently blocks a power cycle of the host.',
     labels: [...host, 'guard'],
   },
   proxmox_watchdog_probe_success: {
     type: 'gauge',
-    help: 'Whether the probe got a reply the last time.',
+    help: 'Whether the last run of the probe got a reply.',
     labels: probe,
   },
   proxmox_watchdog_probe_duration_seconds: {
     type: 'gauge',
-    help: 'How long the probe took the last time.',
+    help: 'Duration of the last run of the probe.',
     labels: probe,
   },
-  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Times that the probe ran.', labels: probe },
+  proxmox_watchdog_probe_attempts_total: { type: 'counter', help: 'Number of probe runs.', labels: probe },
   proxmox_watchdog_probe_failures_total: {
     type: 'counter',
-    help: 'Times that the probe got no reply.',
+    help: 'Number of probe runs that got no reply.',
     labels: probe,
   },
   proxmox_watchdog_probe_broken_total: {
     type: 'counter',
-    help: 'Times that the probe itself could not work, which proves nothing about the host.',
+    help: 'Number of times the probe itself failed to run, which says nothing about the host.',
     labels: probe,
   },
   proxmox_watchdog_reference_up: {
     type: 'gauge',
-    help: 'Whether the reference target gave a sign of life in its last round.',
+    help: 'Whether the reference target responded in its last round.',
     labels: ['reference'],
   },
   proxmox_watchdog_self_isolated: {
     type: 'gauge',
-    help: 'Whether no reference target answers: the watchdog itself may be cut off.',
+    help: 'Whether all reference targets are unreachable, which suggests that the watchdog itself is cut off.',
     labels: none,
   },
   proxmox_watchdog_storm: {
@@ -354,13 +362,13 @@ export const METRICS = {
   },
   proxmox_watchdog_outlet_on: {
     type: 'gauge',
-    help: 'Whether the outlet is on; missing where that is not known.',
+    help: 'Whether the outlet is on; missing if unknown.',
     labels: outlet,
   },
   proxmox_watchdog_outlet_power_watts: { type: 'gauge', help: 'Power that the outlet draws.', labels: outlet },
   proxmox_watchdog_outlet_power_limit_watts: {
     type: 'gauge',
-    help: 'The configured limit of what the outlet may draw.',
+    help: 'Configured power limit of the outlet.',
     labels: outlet,
   },
   proxmox_watchdog_outlet_owed_on: {
@@ -370,22 +378,22 @@ export const METRICS = {
   },
   proxmox_watchdog_power_device_up: {
     type: 'gauge',
-    help: 'Whether the power device answers; missing until it was tried.',
+    help: 'Whether the power device responds; missing until the first check.',
     labels: device,
   },
   proxmox_watchdog_power_device_consecutive_failures: {
     type: 'gauge',
-    help: 'Failed checks of the power device in a row.',
+    help: 'Consecutive failed checks of the power device.',
     labels: device,
   },
   proxmox_watchdog_power_device_error: {
     type: 'gauge',
-    help: 'Why the power device does not answer; only while it does not.',
+    help: 'Set to 1 with the error code while the power device is not responding.',
     labels: [...device, 'code'],
   },
   proxmox_watchdog_power_device_identity_ok: {
     type: 'gauge',
-    help: 'Whether the power device is the one that was pinned on first use; missing until it was asked.',
+    help: 'Whether the power device is the one that was pinned on first use; missing until the first check.',
     labels: device,
   },
   proxmox_watchdog_power_operations: {
@@ -403,12 +411,12 @@ export const METRICS = {
   proxmox_watchdog_power_operation_on_overdue_seconds: {
     formerly: 'proxmox_watchdog_plan_on_overdue_seconds',
     type: 'gauge',
-    help: 'How long past its time the longest overdue ON is; 0 where none is.',
+    help: 'Seconds by which the most overdue power-on is late, or 0 if none is overdue.',
     labels: none,
   },
   proxmox_watchdog_events_total: {
     type: 'counter',
-    help: 'Events since the start, by code.',
+    help: 'Events since the process started, by code.',
     labels: ['code', 'severity'],
   },
   proxmox_watchdog_loop_lag_seconds: { type: 'gauge', help: 'How late the last round started.', labels: none },
@@ -417,32 +425,36 @@ export const METRICS = {
     help: 'When the last round started; 0 before the first.',
     labels: none,
   },
-  proxmox_watchdog_rounds_total: { type: 'counter', help: 'Rounds since the start.', labels: none },
+  proxmox_watchdog_rounds_total: { type: 'counter', help: 'Probe rounds since the process started.', labels: none },
   proxmox_watchdog_rounds_late_total: {
     type: 'counter',
     help: 'Rounds that started late or were lost.',
     labels: none,
   },
   proxmox_watchdog_store_writable: { type: 'gauge', help: 'Whether the state can be written.', labels: none },
-  proxmox_watchdog_live: { type: 'gauge', help: 'What /healthz says: 1 for 200, 0 for 503.', labels: none },
+  proxmox_watchdog_live: {
+    type: 'gauge',
+    help: 'Whether the watchdog is live: 1 if /healthz returns 200, 0 if it returns 503.',
+    labels: none,
+  },
   proxmox_watchdog_mode_info: {
     type: 'gauge',
-    help: 'The mode in force, dry-run or act, as a label.',
+    help: 'Mode of the watchdog (dry-run or act): 1 for the mode in effect, 0 for the other.',
     labels: ['mode'],
   },
   proxmox_watchdog_build_info: {
     type: 'gauge',
-    help: 'The version of the watchdog and of the Node that it runs on, as labels.',
+    help: 'Versions of the watchdog and of Node.js, as labels.',
     labels: ['version', 'node'],
   },
   proxmox_watchdog_alerts_firing: {
     type: 'gauge',
-    help: 'Alerts that fire, by severity.',
+    help: 'Number of firing alerts, by severity.',
     labels: ['severity'],
   },
   proxmox_watchdog_alert_inbox_size: {
     type: 'gauge',
-    help: 'Rows that came in and are not dispatched yet.',
+    help: 'Number of received items that have not been dispatched yet.',
     labels: none,
   },
   proxmox_watchdog_channel_up: {
@@ -452,12 +464,12 @@ export const METRICS = {
   },
   proxmox_watchdog_channel_queue_length: {
     type: 'gauge',
-    help: 'Messages that wait for the channel.',
+    help: 'Number of messages queued for the channel.',
     labels: messenger,
   },
   proxmox_watchdog_channel_oldest_queued_age_seconds: {
     type: 'gauge',
-    help: 'How long the oldest message has waited for the channel; 0 where none does.',
+    help: 'Age of the oldest message queued for the channel, or 0 if the queue is empty.',
     labels: messenger,
   },
   proxmox_watchdog_channel_dead_letters: {
@@ -467,12 +479,12 @@ export const METRICS = {
   },
   proxmox_watchdog_channel_last_delivered_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the channel last accepted a message; missing where it never did.',
+    help: 'When the channel last accepted a message; missing if it never has.',
     labels: messenger,
   },
   proxmox_watchdog_channel_deliveries_total: {
     type: 'counter',
-    help: 'Tries to hand the channel a message, by result: delivered, or the code of the failure.',
+    help: 'Delivery attempts to the channel, by result: delivered, or the error code.',
     labels: [...messenger, 'result'],
   },
   proxmox_watchdog_drill_success: {
@@ -487,17 +499,17 @@ export const METRICS = {
   },
   proxmox_watchdog_drill_last_success_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the last drill began in which every leg worked; missing where none did.',
+    help: 'When the last fully successful drill started; missing if there was none.',
     labels: none,
   },
   proxmox_watchdog_drill_last_success_age_seconds: {
     type: 'gauge',
-    help: 'Time since the last drill in which every leg worked.',
+    help: 'Time since the last fully successful drill.',
     labels: none,
   },
   proxmox_watchdog_drill_due_timestamp_seconds: {
     type: 'gauge',
-    help: 'When the next drill is due; missing where none is scheduled.',
+    help: 'When the next drill is due; missing if none is scheduled.',
     labels: none,
   },
   proxmox_watchdog_drill_leg_success: {
@@ -522,22 +534,22 @@ export const METRICS = {
   },
   proxmox_watchdog_heartbeat_in_state: {
     type: 'gauge',
-    help: 'The state of an expected sender: 1 for the state that holds (waiting, well, ill, missing), 0 for the others.',
+    help: 'State of an expected heartbeat sender (waiting, well, ill or missing): 1 for the current state, 0 for the others.',
     labels: ['heartbeat', 'state'],
   },
   proxmox_watchdog_heartbeat_in_last_timestamp_seconds: {
     type: 'gauge',
-    help: 'When an expected sender last gave a sign of life.',
+    help: 'When the last heartbeat from the sender was received.',
     labels: ['heartbeat'],
   },
   proxmox_watchdog_update_state: {
     type: 'gauge',
-    help: 'The state of the live or last rolling update: running, waiting, paused, stopped, aborting, aborted or finished.',
+    help: 'State of the active or last rolling update: running, waiting, paused, stopped, aborting, aborted or finished.',
     labels: ['state'],
   },
   proxmox_watchdog_update_step_start_timestamp_seconds: {
     type: 'gauge',
-    help: 'When a host of the live rolling update reached its current step.',
+    help: 'When a host in the active rolling update reached its current step.',
     labels: ['host', 'step'],
   },
   proxmox_watchdog_update_last_success_timestamp_seconds: {
@@ -557,12 +569,12 @@ export const METRICS = {
   },
   proxmox_watchdog_image_state: {
     type: 'gauge',
-    help: 'What the last check found of a container image: exists, missing or unknown.',
+    help: 'Result of the last check of a container image: exists, missing or unknown.',
     labels: ['image', 'state'],
   },
   proxmox_watchdog_image_update_available: {
     type: 'gauge',
-    help: 'Whether there is a newer version, or the tag of a pinned digest has moved; missing where that is unknown.',
+    help: 'Whether the image has a newer version, or the tag of its pinned digest has moved; missing if unknown.',
     labels: ['image'],
   },
   proxmox_watchdog_image_check_unread: {
@@ -577,22 +589,22 @@ export const METRICS = {
   },
   proxmox_watchdog_hook_requests_total: {
     type: 'counter',
-    help: 'Calls of hooks, by result: accepted, invalid, unauthorized, too-large, unavailable.',
+    help: 'Requests to hooks, by result: accepted, invalid, unauthorized, too-large or unavailable.',
     labels: ['hook', 'result'],
   },
   proxmox_watchdog_node_guests_not_started: {
     type: 'gauge',
-    help: 'Whether guests that are to start with the node have not run since it booted; missing if that never happened.',
+    help: 'Whether guests that should start at boot have not run since the node booted; missing if that never happened.',
     labels: node,
   },
   proxmox_watchdog_node_fence_countdown: {
     type: 'gauge',
-    help: 'Whether by its journal the node is about to be reset by its watchdog; missing if that never happened.',
+    help: 'Whether the node’s journal shows that its watchdog is about to reset it; missing if that never happened.',
     labels: node,
   },
   proxmox_watchdog_node_rebooted_unexpectedly: {
     type: 'gauge',
-    help: 'Whether the node has rebooted unexpectedly within the last hour; missing where it never did.',
+    help: 'Whether the node has rebooted unexpectedly within the last hour; missing if it never has.',
     labels: node,
   },
   ...CLUSTER_METRICS,
@@ -600,7 +612,7 @@ export const METRICS = {
   ...INSTANCE_METRICS,
   process_start_time_seconds: { type: 'gauge', help: 'When the process started.', labels: none },
   process_cpu_seconds_total: { type: 'counter', help: 'CPU time of the process, user and system.', labels: none },
-  process_resident_memory_bytes: { type: 'gauge', help: 'Memory that the process holds in RAM.', labels: none },
+  process_resident_memory_bytes: { type: 'gauge', help: 'Resident memory size of the process.', labels: none },
 } as const satisfies Record<string, Metric>
 
 type MetricName = keyof typeof METRICS

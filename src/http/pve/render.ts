@@ -44,7 +44,7 @@ function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text
   text.family(
     'pve_up',
     'gauge',
-    'Whether a node is online, a guest runs, a storage is available, the cluster has quorum.',
+    'Whether the node is online, the guest is running, the storage is available, or the cluster has quorum.',
   )
   if (status?.name !== undefined) text.sample('pve_up', labelText({ id: clusterId(status) }), status.quorate)
   for (const { name, online } of status?.members ?? []) text.sample('pve_up', labelText({ id: `node/${name}` }), online)
@@ -56,7 +56,7 @@ function writeUp(status: ClusterStatus | undefined, rows: Rows | undefined, text
 function writeCluster({ status, resources, version, backups, qdevice }: Scope, text: MetricText): void {
   if (status !== undefined) {
     const levels = new Map(resources?.nodes.map(({ node, level }) => [node, level]))
-    text.family('pve_node_info', 'gauge', 'A node, as labels.')
+    text.family('pve_node_info', 'gauge', 'Information about the node, as labels.')
     for (const { name, nodeId } of status.members) {
       const labels = { id: `node/${name}`, level: levels.get(name) ?? '', name, nodeid: String(nodeId) }
       text.sample('pve_node_info', labelText(labels), 1)
@@ -76,7 +76,7 @@ const clusterId = ({ name = '' }: ClusterStatus) => `cluster/${name}`
 
 function writeClusterInfo(status: ClusterStatus, text: MetricText): void {
   if (status.name === undefined) return
-  text.family('pve_cluster_info', 'gauge', 'The cluster, as labels.')
+  text.family('pve_cluster_info', 'gauge', 'Information about the cluster, as labels.')
   const labels = {
     id: clusterId(status),
     nodes: String(status.members.length),
@@ -101,7 +101,7 @@ function writeQDevice(qdevice: QDevice, id: string, text: MetricText): void {
   if (qdevice.state === 'none') return
   text.family('pve_qdevice_up', 'gauge', 'Whether the QDevice is connected.')
   text.sample('pve_qdevice_up', labelText({ id }), qdevice.state === 'connected')
-  text.family('pve_qdevice_info', 'gauge', 'The QDevice, as labels.')
+  text.family('pve_qdevice_info', 'gauge', 'Information about the QDevice, as labels.')
   const labels = {
     algorithm: qdevice.algorithm ?? '',
     id,
@@ -132,10 +132,10 @@ function writeNodes(nodes: readonly NodePart[], guestTypes: ReadonlyMap<number, 
 
 const TIMES = [
   ['pve_replication_duration_seconds', 'durationS', 'How long the last replication took.'],
-  ['pve_replication_last_sync_timestamp_seconds', 'lastSyncS', 'When the job last succeeded; 0: never.'],
+  ['pve_replication_last_sync_timestamp_seconds', 'lastSyncS', 'When the job last succeeded, or 0 if it never has.'],
   ['pve_replication_last_try_timestamp_seconds', 'lastTryS', 'When the job last ran.'],
   ['pve_replication_next_sync_timestamp_seconds', 'nextSyncS', 'When the job runs next.'],
-  ['pve_replication_failed_syncs', 'failures', 'Failed runs of the job in a row.'],
+  ['pve_replication_failed_syncs', 'failures', 'Consecutive failed runs of the job.'],
 ] as const
 
 function writeReplication(
@@ -147,7 +147,7 @@ function writeReplication(
     text.family(name, 'gauge', help)
     for (const job of jobs) text.sample(name, labelText({ id: job.id }), job[field])
   }
-  text.family('pve_replication_info', 'gauge', 'A replication job, as labels.')
+  text.family('pve_replication_info', 'gauge', 'Information about the replication job, as labels.')
   for (const { id, guest, source, target, type } of jobs) {
     const labels = {
       guest: `${guestTypes.get(guest) ?? 'qemu'}/${guest}`,
@@ -165,7 +165,7 @@ function writeReplication(
  * these metrics.
  */
 function writeScrape({ views, now }: Scope, text: MetricText): void {
-  text.family('pve_scrape_section_age_seconds', 'gauge', 'How old the last reading of a part is.')
+  text.family('pve_scrape_section_age_seconds', 'gauge', 'Time since the section was last read from the node.')
   for (const view of views) {
     for (const section of SECTIONS) {
       const read = readOf(view, section)
@@ -174,7 +174,7 @@ function writeScrape({ views, now }: Scope, text: MetricText): void {
       text.sample('pve_scrape_section_age_seconds', labelText({ node: view.node, section }), ageS)
     }
   }
-  text.family('pve_scrape_section_error', 'gauge', 'Why a part could not be read the last time; only while it cannot.')
+  text.family('pve_scrape_section_error', 'gauge', 'Set to 1 with the error code while a section cannot be read.')
   for (const { node, errors } of views) {
     for (const [section, { code }] of Object.entries(errors) as [Section, ReadError][]) {
       text.sample('pve_scrape_section_error', labelText({ node, section, code }), 1)

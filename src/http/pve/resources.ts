@@ -45,7 +45,7 @@ function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
   text.family(
     'pve_disk_usage_bytes',
     'gauge',
-    'Used part of it; 0 for a virtual machine, whose usage Proxmox does not see.',
+    'Used disk space; 0 for a virtual machine, whose usage Proxmox cannot see.',
   )
   for (const row of guests) if (row.alive) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
   for (const row of nodes) if (row.online) text.sample('pve_disk_usage_bytes', row.labels, row.diskBytes)
@@ -60,15 +60,25 @@ function writeSizes({ guests, nodes, storages }: Rows, text: MetricText): void {
 
 /** The traffic metrics. Each is exported as a gauge under its old name, and as a counter. */
 const TRAFFIC = [
-  ['pve_network_transmit_bytes', 'pve_network_transmit_bytes_total', 'netOutBytes', 'Sent by a guest since its start.'],
+  [
+    'pve_network_transmit_bytes',
+    'pve_network_transmit_bytes_total',
+    'netOutBytes',
+    'Bytes sent by the guest since it started.',
+  ],
   [
     'pve_network_receive_bytes',
     'pve_network_receive_bytes_total',
     'netInBytes',
-    'Received by a guest since its start.',
+    'Bytes received by the guest since it started.',
   ],
-  ['pve_disk_write_bytes', 'pve_disk_written_bytes_total', 'diskWriteBytes', 'Written by a guest since its start.'],
-  ['pve_disk_read_bytes', 'pve_disk_read_bytes_total', 'diskReadBytes', 'Read by a guest since its start.'],
+  [
+    'pve_disk_write_bytes',
+    'pve_disk_written_bytes_total',
+    'diskWriteBytes',
+    'Bytes written by the guest since it started.',
+  ],
+  ['pve_disk_read_bytes', 'pve_disk_read_bytes_total', 'diskReadBytes', 'Bytes read by the guest since it started.'],
 ] as const
 
 function writeTraffic({ guests }: Rows, text: MetricText): void {
@@ -83,10 +93,10 @@ function writeTraffic({ guests }: Rows, text: MetricText): void {
 }
 
 function writeLoad({ guests, nodes, storages }: Rows, text: MetricText): void {
-  text.family('pve_cpu_usage_ratio', 'gauge', 'Used part of the processors of a node or a guest, 0 to 1.')
+  text.family('pve_cpu_usage_ratio', 'gauge', 'CPU usage of a node or a guest, from 0 to 1.')
   for (const row of guests) if (row.alive) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
   for (const row of nodes) if (row.online) text.sample('pve_cpu_usage_ratio', row.labels, row.cpuRatio)
-  text.family('pve_cpu_usage_limit', 'gauge', 'Processors of a node or a guest.')
+  text.family('pve_cpu_usage_limit', 'gauge', 'Number of CPUs of a node or a guest.')
   for (const row of guests) text.sample('pve_cpu_usage_limit', row.labels, row.cpus)
   for (const row of nodes) text.sample('pve_cpu_usage_limit', row.labels, row.cpus)
   text.family('pve_uptime_seconds', 'gauge', 'How long a node or a guest has been running.')
@@ -97,24 +107,20 @@ function writeLoad({ guests, nodes, storages }: Rows, text: MetricText): void {
 }
 
 function writeStates({ guests, nodes }: Rows, text: MetricText): void {
-  text.family(
-    'pve_ha_state',
-    'gauge',
-    'State in HA: 1 for the one that holds; all 0 for a guest that HA does not manage.',
-  )
+  text.family('pve_ha_state', 'gauge', 'HA state: 1 for the current state; all 0 for a guest that HA does not manage.')
   for (const { labels, haState } of guests) text.lines(stateLines('pve_ha_state', labels, GUEST_STATES, haState))
   for (const { labels, haState } of nodes) text.lines(stateLines('pve_ha_state', labels, NODE_STATES, haState))
-  text.family('pve_lock_state', 'gauge', 'Lock of a guest: 1 for the one that holds.')
+  text.family('pve_lock_state', 'gauge', 'Lock state of a guest: 1 for the current lock, 0 for the others.')
   for (const { labels, lock } of guests) text.lines(stateLines('pve_lock_state', labels, LOCKS, lock))
 }
 
 function writeInfo({ guests, storages }: Rows, text: MetricText): void {
-  text.family('pve_guest_info', 'gauge', 'A guest, as labels.')
+  text.family('pve_guest_info', 'gauge', 'Information about the guest, as labels.')
   for (const { id, name, node, tags, template, type } of guests) {
     const labels = { id, name, node, tags: tags.join(';'), template: template ? '1' : '0', type }
     text.sample('pve_guest_info', labelText(labels), 1)
   }
-  text.family('pve_storage_info', 'gauge', 'A storage, as labels.')
+  text.family('pve_storage_info', 'gauge', 'Information about the storage, as labels.')
   for (const { id, node, storage, pluginType, content } of storages) {
     // Proxmox lists the content types in a different order each time, which would create a new series each time.
     const sorted = content.split(',').sort().join(',')
