@@ -68,7 +68,7 @@ export const replayRequest = z
   })
   .refine(({ ids, channel }) => ids === undefined || channel === undefined, {
     path: ['channel'],
-    message: 'numbers or a channel are expected, not both',
+    message: 'give either IDs or a channel, not both',
   })
 
 const texts = z.record(z.string(), z.string())

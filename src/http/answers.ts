@@ -47,7 +47,7 @@ export async function bodyOf<T>(context: Context, schema: z.ZodType<T>): Promise
 export function bodyTooLarge(bytes: number | undefined, maxBytes: number): string {
   const max = grouped(maxBytes)
   if (bytes === undefined) return `The body of the request is larger than ${max} bytes`
-  return `The body of the request has ${grouped(bytes)} bytes, and at most ${max} are taken`
+  return `The body of the request has ${grouped(bytes)} bytes, but the limit is ${max}`
 }
 
 /** Formats a number with thousands separators, such as `4,194,304`. */

@@ -132,9 +132,9 @@ export class Connections {
     if (this.#turnedOut === 0 || nowMs - this.#reportedMs < REPORT_MS) return
     const [from, held] = this.#holdsMost()
     this.#rules.onNotice?.(
-      `${this.#open.size} connections are open at once, ${held} of them from ${from}; at most ${MAX_CONNECTIONS} are held. ` +
-        `Those that are idle for longest are closed to make room: ${this.#turnedOut} since the last such line. ` +
-        'Something there opens connections and does not close them.',
+      `${this.#open.size} connections are open at once, ${held} of them from ${from}; the limit is ${MAX_CONNECTIONS}. ` +
+        `The longest idle ones are closed to make room (${this.#turnedOut} since the last warning). ` +
+        'A client at that address is probably not closing its connections.',
     )
     this.#reportedMs = nowMs
     this.#turnedOut = 0
@@ -150,7 +150,7 @@ export class Connections {
 
   #holdsMost(): readonly [string, number] {
     const held = new Map<string, number>()
-    for (const { remoteAddress = 'programs of this machine' } of this.#open.keys()) {
+    for (const { remoteAddress = 'local programs' } of this.#open.keys()) {
       held.set(remoteAddress, (held.get(remoteAddress) ?? 0) + 1)
     }
     return [...held].sort(([, one], [, other]) => other - one)[0] ?? ['nobody', 0]

@@ -28,7 +28,7 @@ export function eventStreamApp(daemon: Daemon, closing: AbortSignal, onFault?: (
     if (!query.ok) return errorAnswer(context, 'bad-request', query.sentence)
     if (closing.aborted) return errorAnswer(context, 'unavailable', 'The watchdog is stopping.')
     if (open.size >= MAX_STREAMS) {
-      const sentence = `${MAX_STREAMS} event streams are open, and no more are served at once: close one.`
+      const sentence = `${MAX_STREAMS} event streams are open, which is the limit. Close one and try again.`
       return errorAnswer(context, 'too-many-streams', sentence)
     }
     return streamEvents(context, (out) => {

@@ -112,7 +112,7 @@ export async function listenTcp(app: Hono, { port, host, tls, rules, first }: Tc
       return {
         ok: false,
         code: 'port-in-use',
-        sentence: `Port ${port} is in use by another program: stop that, or set METRICS_PORT (http.port) to a free one.`,
+        sentence: `Port ${port} is in use by another program: stop that program, or set METRICS_PORT (http.port) to a free one.`,
       }
     case 'EACCES':
       return {
@@ -128,7 +128,7 @@ export async function listenTcp(app: Hono, { port, host, tls, rules, first }: Tc
       return {
         ok: false,
         code: 'listen-failed',
-        sentence: `Port ${port} cannot be listened on (${error.code ?? error.message}).`,
+        sentence: `Cannot listen on port ${port} (${error.code ?? error.message}).`,
       }
   }
 }
@@ -147,7 +147,7 @@ export async function listenSocket(app: Hono, path: string, onNotice?: (sentence
   if (bytes > MAX_SOCKET_PATH_BYTES) {
     return failure(
       'socket-path-too-long',
-      `The path of the control socket is ${bytes} bytes long and a socket takes ${MAX_SOCKET_PATH_BYTES}: ` +
+      `The path of the control socket is ${bytes} bytes long, but the limit is ${MAX_SOCKET_PATH_BYTES}: ` +
         `choose a shorter state directory than ${path.replace(/\/[^/]*$/, '')}.`,
     )
   }
@@ -187,16 +187,16 @@ async function clear(path: string): Promise<Listening | undefined> {
   if (!stat.isSocket()) {
     return failure(
       'socket-not-ours',
-      `${path} exists and is not a socket: move it away, it is where the control socket goes.`,
+      `${path} exists and is not a socket. Move it away, because the control socket needs this path.`,
     )
   }
   const knock = await knockOn(path)
   if (knock === 'ENOENT') return undefined
   if (knock !== 'ECONNREFUSED') {
-    const why = knock === undefined ? 'another process answers on it' : `it could not be checked (${knock})`
+    const why = knock === undefined ? 'another process is listening on it' : `it could not be checked (${knock})`
     return failure(
       'socket-in-use',
-      `The control socket ${path} is taken: ${why}. One watchdog serves one state directory.`,
+      `The control socket ${path} is taken: ${why}. Each watchdog needs its own state directory.`,
     )
   }
   try {
@@ -225,7 +225,7 @@ function knockOn(path: string): Promise<string | undefined> {
 
 function failed(path: string, error: NodeJS.ErrnoException): Listening {
   if (error.code === 'EADDRINUSE') {
-    return failure('socket-in-use', `The control socket ${path} is taken: another process has just made it.`)
+    return failure('socket-in-use', `The control socket ${path} is taken: another process has just created it.`)
   }
-  return failure('socket-failed', `The control socket ${path} cannot be made (${error.code ?? error.message}).`)
+  return failure('socket-failed', `The control socket ${path} cannot be created (${error.code ?? error.message}).`)
 }

@@ -22,7 +22,7 @@ export function switchedLines(all: readonly Outlet[], host: Host | undefined, wa
 
 /** Describes one host that is powered by the outlets that will be switched. */
 export function fedLines({ name, address, verdict }: Host, wanted: Wanted): string[] {
-  const feeds = `It feeds ${name} (${address}), which is ${verdict}.`
+  const feeds = `It powers ${name} (${address}), which is ${verdict}.`
   if (wanted === 'on' || verdict !== 'up') return [feeds]
   return [feeds, `${name} is responding: everything that runs on it will lose power.`]
 }
@@ -44,16 +44,16 @@ export function switchSentence(wanted: Wanted, { untilMs, holdMs }: Times, relea
         ? `It will be turned off and stay off until ${release}.`
         : `It will be turned off, and on again after ${span(untilMs)}.`
     case 'cycle':
-      return `It will be turned off, verified off, held off for ${holdMs === undefined ? 'the configured time' : span(holdMs)}, and turned on.`
+      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : span(holdMs)} once that is verified, and turned on again.`
     case 'verify':
-      return 'It will be turned off for a short while and on again, and the host must stop responding and come back with it.'
+      return 'It will be turned off briefly and on again. The test passes if the host stops responding and then comes back.'
   }
 }
 
 export function disarmWarning(node: string, forGood: boolean): string {
-  const whole = `HA, if in use, will be disarmed for the whole cluster of ${node}: until it is armed again, nothing is recovered when a node dies.`
+  const whole = `If HA is in use, it will be disarmed for the whole cluster of ${node}. Until it is armed again, guests are not recovered when a node fails.`
   if (!forGood) return whole
-  return `${whole} In addition, watchdog-mux on ${node} will be stopped and masked: HA can run no service on it until it is armed again.`
+  return `${whole} In addition, watchdog-mux on ${node} will be stopped and masked: HA cannot run services on that node until it is armed again.`
 }
 
 export function forcedShutdownWarning(ups: string): string {

@@ -4,7 +4,11 @@ import { count, localTime, span, until } from './format.ts'
 /** Explains why an alert causes no further notifications: it is muted, acknowledged or resolved. */
 export function alertRemarks({ status, muted, acknowledged, started, ended }: Alert): string {
   const parts = [
-    muted === undefined ? '' : muted.by === 'silence' ? `silenced by ${muted.id}` : `inhibited by ${muted.id}`,
+    muted === undefined
+      ? ''
+      : muted.by === 'silence'
+        ? `muted by silence ${muted.id}`
+        : `inhibited by alert ${muted.id}`,
     acknowledged === undefined ? '' : `acknowledged by ${acknowledged.by}`,
     status === 'resolved' && ended !== undefined ? `after ${span(started.agoMs - ended.agoMs)}` : '',
   ]
@@ -30,7 +34,7 @@ export function stateSentence(alert: Alert): string {
         ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${span(started.agoMs - ended.agoMs)}`}`.trim()
         : `at ${begun}`
   const by = source === 'own' ? 'the watchdog itself' : source
-  return [severity, state, `by ${by}`, ...notificationOf(alert)].join(', ')
+  return [severity, state, `raised by ${by}`, ...notificationOf(alert)].join(', ')
 }
 
 /** Describes the pending notification. A muted or acknowledged alert has none, and a separate sentence explains why. */

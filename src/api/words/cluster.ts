@@ -79,7 +79,7 @@ export function guestsLine(guests: GuestsBrief, paint: Paint): string {
     ...(locked.length === 0 ? [] : [`locked: ${some(locked)}`]),
     ...(notBackedUp === undefined || notBackedUp === 0
       ? []
-      : [paint('yellow', `${notBackedUp} in no enabled backup job`)]),
+      : [paint('yellow', `${notBackedUp} without an enabled backup job`)]),
   ].join('; ')
 }
 

@@ -16,7 +16,7 @@ export function failedRounds({ failures, failureThreshold, lastLife }: HostRepor
 
 /** Describes the outlets, power cycles and lockout of a host. `between` separates the facts about one outlet. */
 export function powerSentences({ host }: HostReport, between = '  '): string[] {
-  if (host.watchedOnly) return ['No power device: it is only watched.']
+  if (host.watchedOnly) return ['This host has no power device, so it is only monitored.']
   const lines = host.outlets.map((outlet) => {
     const level = (outlet.level ?? 0) === 0 ? '' : `(fallback ${outlet.level})`
     const parts = [outletName(outlet), outlet.state, watts(outlet.watts), level, outletRemarks(outlet)]
@@ -30,14 +30,14 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
   const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(outletName(outlet)))
   if (suspect !== undefined) lines.push(`outlet in doubt: ${suspect.sentence}`)
   else if (verifying !== undefined) lines.push('a supervised power cycle is waiting for the host to respond')
-  else if (!isProven) lines.push(`not proved to feed ${host.name}: \`outlets verify ${host.name}\` tests it`)
+  else if (!isProven) lines.push(`not verified to power ${host.name}; test it with \`outlets verify ${host.name}\``)
   return lines
 }
 
 function cycles({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
   const day = cyclesInDay === 0 ? '' : `, ${cyclesInDay} in 24 hours`
   if (outage !== undefined) {
-    const since = `${outage.id}, started ${span(outage.started.agoMs)} ago`
+    const since = `started ${span(outage.started.agoMs)} ago`
     return [`${outage.cycles} of ${maxCycles} power cycles in this outage (${since})${day}`]
   }
   return cyclesInDay === 0 ? [] : [`power-cycled ${cyclesInDay === 1 ? 'once' : `${cyclesInDay} times`} in 24 hours`]

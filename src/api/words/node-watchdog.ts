@@ -15,7 +15,7 @@ export function nodeWatchdogFacts(status: NodeWatchdogStatusAnswer): [name: stri
   for (const words of unitWords(status)) facts.push(['service', words])
   if (inside?.configuredModule !== undefined) facts.push(['configured', `WATCHDOG_MODULE=${inside.configuredModule}`])
   if (request !== undefined) facts.push(['requested', requestWords(request)])
-  for (const sentence of trouble) facts.push(['not seen', sentence])
+  for (const sentence of trouble) facts.push(['not checked', sentence])
   return facts
 }
 
@@ -24,7 +24,7 @@ function haWords({ armed, lrm, journal }: NodeWatchdogStatusAnswer): string {
     lrm === undefined
       ? ''
       : `; its LRM is ${lrm.state}${lrm.watchdog === 'unknown' ? '' : `, watchdog ${lrm.watchdog}`}`
-  const detail = journal?.crm === 'active' ? '; it was the manager and took the watchdog' : ''
+  const detail = journal?.crm === 'active' ? '; it opened the watchdog as the HA manager' : ''
   return `${armed === 'unknown' ? 'unknown whether armed (before pve-ha-manager 5.1.3)' : armed}${local}${detail}`
 }
 
@@ -43,18 +43,18 @@ function deviceWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
     ]
     return `${name} (${facts.filter((each) => each !== undefined).join(', ')})`
   })
-  const there = inside.deviceNode ? devices.join(', ') || '/dev/watchdog is there' : 'none'
+  const there = inside.deviceNode ? devices.join(', ') || '/dev/watchdog exists' : 'none'
   if (!inside.root) return `${there}; only root can see who holds it`
   const holders = inside.holders.map(({ command, pid, device }) => `${command} (PID ${pid}) holds ${device}`)
-  return `${there}; ${holders.length === 0 ? 'nobody holds it' : holders.join(', ')}`
+  return `${there}; ${holders.length === 0 ? 'no process holds it' : holders.join(', ')}`
 }
 
 function clientWords({ inside, journal }: NodeWatchdogStatusAnswer): string {
   if (inside !== undefined)
-    return inside.marker ? 'connected: HA feeds it, and the node is reset when it stops' : 'none'
+    return inside.marker ? 'connected: HA feeds the watchdog, and the node is reset if HA stops' : 'none'
   if (journal === undefined) return 'not known'
   const active = journal.lrm === 'active' || journal.crm === 'active'
-  return active ? 'HA took the watchdog (from its journal)' : 'none in its journal'
+  return active ? 'HA opened the watchdog (from its journal)' : 'none in its journal'
 }
 
 function unitWords({ inside }: NodeWatchdogStatusAnswer): string[] {
@@ -71,6 +71,6 @@ export function requestWords({
 }: NonNullable<NodeWatchdogStatusAnswer['request']>): string {
   const when = rearm === undefined ? (forGood ? 'permanently' : '') : `armed again ${until(rearm.inMs)}`
   const stand = settled ? 'done' : 'in progress'
-  const words = [goal, when, `by ${by}`, stand].filter((each) => each !== '')
+  const words = [goal, when, `requested by ${by}`, stand].filter((each) => each !== '')
   return `${words.join(', ')}. ${note}`
 }

@@ -36,8 +36,15 @@ export function deviceState({ reachable, lastError }: Device): string {
 
 const NOUN = { cycle: 'Power cycle of', off: 'Turning off', on: 'Turning on' } as const
 
+const ORIGINS: Readonly<Record<string, string>> = {
+  operator: ' requested by an operator',
+  ups: ' for a power failure',
+  update: ' for an update',
+  recovery: ' for automatic recovery',
+}
+
 export function operationTitle(operation: Operation): string {
-  return `${NOUN[operation.kind]} ${operation.target.replace(/^outlet:/, '')} by ${operation.purpose} (${operation.id}): ${operation.reason}`
+  return `${NOUN[operation.kind]} ${operation.target.replace(/^outlet:/, '')}${ORIGINS[operation.purpose] ?? ''}: ${operation.reason}`
 }
 
 /** Describes the current step of a power operation in a few words, for a progress line that is redrawn often. */
@@ -46,7 +53,7 @@ export function operationBrief(operation: Operation): string {
   if (operation.barrier === 'all-off') return 'turning off'
   if (operation.barrier === 'holding')
     return operation.holdEnds === undefined ? 'off' : `off, on ${until(operation.holdEnds.inMs)}`
-  if (operation.barrier === 'stuck') return 'turning on failed, retrying'
+  if (operation.barrier === 'stuck') return 'failed to turn on, retrying'
   return 'turning on'
 }
 
@@ -59,10 +66,20 @@ export function requestLines(requests: readonly PowerRequest[]): string[] {
   })
 }
 
+const HANDS_OFF: Readonly<Record<string, string>> = {
+  operator: 'paused',
+  maintenance: 'in maintenance',
+  update: 'being updated',
+}
+
+/** The reason that the page and the command line send if the user gives none. */
+export const DEFAULT_REASON = 'by hand'
+
 function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string {
-  const because = reason === '' ? '' : `: ${reason}`
+  const because = reason === '' || reason === DEFAULT_REASON ? '' : `: ${reason}`
   // The end time is omitted, because the power failure plan keeps renewing its requests.
-  if (purpose === 'ups') return `${goal === 'hands-off' ? '' : `${goal} `}by the plan for power failures${because}`
-  const what = goal === 'hands-off' ? (purpose === 'operator' ? 'paused' : purpose) : goal
-  return `${what} by ${by} ${ends === undefined ? 'until further notice' : `for another ${span(ends.inMs)}`}${because}`
+  if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the plan for power failures${because}`
+  const what = goal === 'hands-off' ? (HANDS_OFF[purpose] ?? purpose) : goal
+  const duration = ends === undefined ? 'until further notice' : `for another ${span(ends.inMs)}`
+  return `${what} ${duration} (requested by ${by}${because})`
 }

@@ -5,14 +5,15 @@ import { outletName, outletRemarks } from './power.ts'
 
 export function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
   if (hosts.length === 0) return 'No host is watched.'
-  if (!hasLooked) return 'Nothing is known yet: the first round is in progress.'
+  if (!hasLooked) return 'Waiting for the results of the first probe round.'
   return hosts.length === 1 ? `${hosts[0]?.name} is up.` : `All ${hosts.length} hosts are up.`
 }
 
 export function dryRun({ mode, dryRunForced, configuration }: Status): string[] {
   if (mode === 'act') return []
   const where = configuration === 'environment' ? 'a configuration file' : configuration
-  const why = dryRunForced === undefined ? `Set mode: act in ${where} to act.` : `${dryRunForced} \`resume\` ends this.`
+  const why =
+    dryRunForced === undefined ? `To enable them, set mode: act in ${where}.` : `${dryRunForced} \`resume\` ends this.`
   return [`DRY RUN: power cycles are only reported, not carried out. ${why}`]
 }
 
@@ -48,11 +49,11 @@ export function hostRemarks(host: Host): string[] {
     ...(host.lockout === undefined ? [] : [`locked out: ${host.lockout.sentence}`]),
     ...(host.mapping.suspect === undefined ? [] : [`mapping suspect: ${host.mapping.suspect.sentence}`]),
     ...(nameless?.detail === undefined ? [] : [`address: ${nameless.detail}`]),
-    ...doubts.map(({ code, sentence }) => `${code}: ${sentence}`),
+    ...doubts.map(({ sentence }) => sentence),
     ...host.outlets
       .map((outlet) => ({ outlet, says: outletRemarks(outlet) }))
       .flatMap(({ outlet, says }) => (says === '' ? [] : [`${outletName(outlet)}: ${says}`])),
-    ...(healthy ? [] : holds.map(({ code, sentence }) => `${code}: ${sentence}`)),
+    ...(healthy ? [] : holds.map(({ sentence }) => sentence)),
     ...(host.bootGraceUntil === undefined || healthy || graceShown
       ? []
       : [`boot grace ends ${until(host.bootGraceUntil.inMs)}`]),

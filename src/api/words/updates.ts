@@ -77,8 +77,8 @@ export function startSentence(hosts: string): string {
 
 export function abortSentence(force: boolean): string {
   return force
-    ? 'The update will end at once and undo nothing: HA maintenance, moved guests and a running upgrade are left to you.'
-    : 'The current host will be put back into service, and no other will be updated. Installed packages stay.'
+    ? 'The update will end immediately without cleaning up. You must deal with HA maintenance, moved guests and any running upgrade yourself.'
+    : 'The current host will be put back into service, and no more hosts will be updated. Installed packages are not rolled back.'
 }
 
 export function objectionCount({ objections, hosts }: UpdatePlan): number {
@@ -89,14 +89,14 @@ export function planVerdict(plan: UpdatePlan): Remark {
   const { hosts, startsInMs, takesMs, securityOnly } = plan
   const against = objectionCount(plan)
   if (against > 0)
-    return { tone: 'critical', sentence: `${count(against, 'thing speaks', 'things speak')} against an update now.` }
+    return { tone: 'critical', sentence: `${count(against, 'problem blocks', 'problems block')} an update now.` }
   const due = hosts.filter(({ steps }) => steps.length > 0).length
   if (due === 0) return { tone: 'ok', sentence: `No ${securityOnly ? 'security ' : ''}updates are due.` }
   const when = startsInMs > 0 ? `when the window opens in ${roughly(startsInMs)}` : 'at once'
   const what = `${securityOnly ? 'A security' : 'An'} update of ${count(due, 'host')}`
   return {
     tone: 'ok',
-    sentence: `${what} would start ${when} and take about ${roughly(takesMs)}. Nothing speaks against it.`,
+    sentence: `${what} would start ${when} and take about ${roughly(takesMs)}. No problems were found.`,
   }
 }
 

@@ -3,7 +3,7 @@ import type { Forecast, ForecastCluster, ForecastMoment } from '../../core/plan/
 import type { StagePolicy } from '../../core/state/ups-policy.ts'
 import { tame } from '../../core/visible.ts'
 
-export const NOT_OVER = 'Still not over after a day.'
+export const NOT_OVER = 'In this forecast, the power failure is still not over after a day.'
 
 export function planTitle(forecast: Forecast): string {
   const what = forecast.isLive ? 'How the power failure continues' : 'If mains failed now'

@@ -25,7 +25,7 @@ export function downFor(verdict: RebootVerdictReport & Partial<Pick<Reboot, 'beg
 
 function wouldShow(cause: RebootCause): string {
   const what = WOULD_SHOW[cause]
-  return what === undefined ? '' : ` Would be shown by ${what}.`
+  return what === undefined ? '' : ` To confirm this, you would need ${what}.`
 }
 
 /** Lists other causes that leave the same evidence, and what would distinguish them. */

@@ -21,7 +21,7 @@ const PROBLEMS: Readonly<Record<Problem, string>> = {
   'not-configured': 'No identity provider is configured. Log in with a password.',
   unreachable: 'The identity provider is not available. Log in with a password; that works without it.',
   refused: 'The identity provider did not confirm the login. Try again; the watchdog’s log has the details.',
-  'no-role': 'You are in no group that may use this watchdog (http.openId.operators, http.openId.viewers).',
+  'no-role': 'You are not in any group that may use this watchdog (http.openId.operators, http.openId.viewers).',
   expired: 'The login took too long, or was started in another browser. Try again.',
 }
 const ATTEMPT_MS = 10 * 60_000

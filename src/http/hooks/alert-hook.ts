@@ -20,7 +20,7 @@ export function alertHook(source: Source, convert: Convert, { comesAgain }: { re
   return {
     label: source,
     methods: comesAgain ? ['POST'] : ['POST', 'PUT'],
-    closed: 'Hooks are not configured: `hooks` with a token opens them.',
+    closed: 'Hooks are not configured. To enable them, set a token under `hooks`.',
     admits: (gate, { authorization, token }) => gate.check?.(authorization, token),
     take: (taking) => takeAlerts(source, convert, comesAgain, taking),
     async lost({ alerting, call, nowMs, bytes }, why, isWhole) {
@@ -58,7 +58,7 @@ async function takeAlerts(hook: Source, convert: Convert, comesAgain: boolean, t
     ours.push(unreadAlert({ hook, why: taken.reasons.join('; '), text, comesAgain }, call, nowMs))
   }
   if (outcome.ok && ours.length > 0) outcome = await alerting.accept(ours)
-  return outcome.ok ? replyTo(taken, excess) : unavailable(`It could not be stored: ${outcome.sentence}`)
+  return outcome.ok ? replyTo(taken, excess) : unavailable(`The alerts could not be stored: ${outcome.sentence}`)
 }
 
 function note(taken: Taken, { incoming, rejected, reasons, unread = [] }: Converted): void {

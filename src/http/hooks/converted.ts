@@ -156,7 +156,7 @@ export function boundedExtra(
   const max = Math.floor(Math.min(room, MAX_EXTRA_LENGTH))
   if (length <= max) return extra
   const fields = `${Object.keys(extra).length} fields of ${grouped(length)} characters`
-  return { [CUT_NOTE]: `${fields} were left out: there is room for ${grouped(max)}` }
+  return { [CUT_NOTE]: `${fields} were left out: the limit is ${grouped(max)}` }
 }
 
 /** Truncates text to at most `max` characters, ending in an ellipsis. It never splits a surrogate pair. */

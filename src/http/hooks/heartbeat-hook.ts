@@ -19,7 +19,7 @@ const ILL = /^(?:ill|fail\w*|down|err\w*|bad|critical|not ok|false)$/i
 export const heartbeatHook: Hook = {
   label: 'heartbeats',
   methods: ['POST', 'GET', 'HEAD'],
-  closed: 'No heartbeat is expected here: `deadman.expect` names the senders.',
+  closed: 'No incoming heartbeats are configured. List their senders under `deadman.expect`.',
   maxBodyBytes: MAX_BODY_BYTES,
   admits: (gate, { name, authorization, token }) =>
     gate.checkHeartbeat === undefined

@@ -26,7 +26,7 @@ export function parseBody(bytes: Buffer, form: BodyForm = {}): ParsedBody {
   const text = textOfBody(bytes, form)
   const no = (sentence: string) => ({ ok: false, sentence, text }) as const
   if (text.trim() === '') {
-    return no('The body is empty. A redirect on the way turns a POST into an empty call: use the final address.')
+    return no('The body is empty. A redirect can drop the body of a POST, so send it to the final URL.')
   }
   if (nestsTooDeep(text)) return no(`The body nests deeper than ${MAX_NESTING} levels.`)
   try {

@@ -35,11 +35,11 @@ export function fromProxmox(payload: unknown, nowMs: number): Converted {
     return rejectedWhole('an object is expected: paste the template of docs/hooks.md into the target')
   const text = wordOf(payload.message).trim()
   const title = titleOf(payload.title, text)
-  if (title === '') return rejectedWhole('title: it is missing, and so is message: paste the template of docs/hooks.md')
+  if (title === '') return rejectedWhole('title and message are both missing: use the template in docs/hooks.md')
   const fields = fieldLabels(payload.fields)
   const startsMs = timeOf(payload.timestamp, nowMs)
   const reasons = [
-    ...(fields === undefined ? ['fields: an object is expected, by {{ json fields }}'] : []),
+    ...(fields === undefined ? ['fields: an object is expected; use {{ json fields }}'] : []),
     ...(startsMs === undefined ? ['timestamp: seconds since 1970 are expected'] : []),
   ]
   return { incoming: [noticeOf(payload, title, text, fields ?? {}, startsMs ?? nowMs)], rejected: 0, reasons }

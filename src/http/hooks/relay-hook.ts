@@ -12,7 +12,7 @@ const MAX_BODY_BYTES = 1024 * 1024
 export const relayHook: Hook = {
   label: 'relay',
   methods: ['POST'],
-  closed: 'No other relay is configured: `relay` with the token that both share opens this.',
+  closed: 'No other relay is configured. To enable this route, set the shared token under `relay`.',
   maxBodyBytes: MAX_BODY_BYTES,
   admits: (gate, { authorization }) => gate.relayCheck?.(authorization),
   take: ({ alerting, bytes, excess }) => {

@@ -60,7 +60,7 @@ async function serve(
   let reply: HookReply | undefined
   try {
     const { hook, call } = lookUp(incoming.url ?? '', incoming)
-    if (hook === undefined) reply = refusal('not-found', 'There is no such hook; docs/hooks.md has them all.')
+    if (hook === undefined) reply = refusal('not-found', 'There is no such hook; see docs/hooks.md for the list.')
     else {
       reply = await replyOf(parts, hook, call, incoming)
       for (const result of reply?.counts ?? []) parts.daemon.alerting?.countHook(hook.label, result)
@@ -69,7 +69,7 @@ async function serve(
     }
   } catch (error) {
     parts.onFault?.(error)
-    reply = refusal('internal', 'Internal error; the log of the watchdog has the details.')
+    reply = refusal('internal', 'Internal error; the watchdog’s log has the details.')
   }
   if (reply !== undefined) sendReply(outgoing, reply)
 }
@@ -91,7 +91,7 @@ async function replyOf(
   const method = incoming.method ?? ''
   if (!hook.methods.includes(method)) {
     if (admitted && alerting !== undefined && !QUESTIONS.includes(method)) {
-      const why = `It came as ${method}, so its body was not read: the method is wrong, or a redirect changed it`
+      const why = `The request used ${method}, so its body was not read: the method is wrong, or a redirect changed it`
       await hook.lost?.(taking(Buffer.alloc(0)), why, true)
     }
     const allow = hook.methods.join(', ')
@@ -162,7 +162,7 @@ class RefusedCallers {
     this.#onNotice = onNotice
   }
 
-  note(hook: string, { from = 'Somebody' }: HookCall, why: string, nowMs: number): void {
+  note(hook: string, { from = 'An unknown client' }: HookCall, why: string, nowMs: number): void {
     if (nowMs - this.#sinceMs >= HOUR_MS) {
       this.#known = new Set()
       this.#sinceMs = nowMs

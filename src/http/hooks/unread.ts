@@ -41,7 +41,7 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
   const clean = cleaned(text, call)
   const title = headline(clean)
   const labels = { alertname: 'HookCallUnreadable', hook, ...(title === '' ? {} : { title }) }
-  const what = title === '' ? `A call of the hook ${hook} could not be read` : title
+  const what = title === '' ? `A request to the ${hook} hook could not be read` : title
   return {
     kind: 'alert',
     source: hook,
@@ -49,7 +49,7 @@ export function unreadAlert({ hook, why, text, comesAgain }: Unread, call: HookC
     fingerprint: fingerprintOf({ ...labels, text: clean }),
     labels,
     annotations: {
-      summary: title === '' ? what : `${what} (a call of the hook ${hook} that could not be fully read)`,
+      summary: title === '' ? what : `${what} (from a request to the ${hook} hook that could not be fully read)`,
       description: shortened([`${why}.`, clean].filter((part) => part !== '').join('\n'), MAX_TEXT),
     },
     severity: severityIn(clean),
@@ -95,7 +95,7 @@ function severityIn(text: string): AlertSeverity {
 const REMEDIES: Readonly<Record<Unread['hook'], string>> = {
   alertmanager:
     'Raise hooks.maxBodyBytes of the watchdog, or let Alertmanager make smaller groups (group_by). With max_alerts in ' +
-    'its webhook_configs it limits the number of alerts sent for a group.',
+    'its webhook_configs, Alertmanager limits the number of alerts per group.',
   proxmox: 'Raise hooks.maxBodyBytes of the watchdog.',
   generic: 'Raise hooks.maxBodyBytes of the watchdog, or send fewer alerts at once.',
 }
@@ -108,11 +108,11 @@ export function isLossy({ skipped = 1 }: Excess, accepted: number): boolean {
 /** Describes the size of an oversized body, and how much of it was accepted or dropped. */
 export function excessSentence(excess: Excess, accepted: number): string {
   const size = bodyTooLarge(excess.size, excess.maxBytes)
-  if (accepted === 0) return `${size}: no alert could be read in what fits.`
+  if (accepted === 0) return `${size}: no alert could be read from the part that fits.`
   const left = isLossy(excess, accepted)
     ? `${excess.skipped ?? 'others'} ${excess.skipped === 1 ? 'was' : 'were'} left out`
     : 'long texts were shortened'
-  return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} taken, and ${left}.`
+  return `${size}: ${accepted} of its alerts ${accepted === 1 ? 'was' : 'were'} accepted, and ${left}.`
 }
 
 /**
@@ -131,7 +131,7 @@ export function excessAlert(
   const isLost = isLossy(excess, accepted)
   const later = comesAgain
     ? 'The group will be sent again, and will stay too large until this is changed.'
-    : 'What was left out will not be sent again.'
+    : 'The missing alerts will not be sent again.'
   return {
     kind: 'alert',
     source: hook,
@@ -139,7 +139,7 @@ export function excessAlert(
     fingerprint: fingerprintOf(labels),
     labels,
     annotations: {
-      summary: `${isLost ? 'Alerts were left out' : 'Texts were shortened'}: ${from} sent too much at once to the hook ${hook}`,
+      summary: `${isLost ? 'Alerts were left out' : 'Texts were shortened'}: ${from} sent an oversized request to the ${hook} hook`,
       description: [
         `Sent by ${sender}.`,
         excessSentence(excess, accepted),

@@ -97,7 +97,9 @@ function doingAbout(host: Host, { operations, requests }: Status, now: At): Sent
     return { sentence, due: next?.due }
   }
   if (requests.some(({ purpose, target }) => purpose === 'ups' && target === host.name)) {
-    return { sentence: 'The plan for power failures is in charge, and starts what it shut down once mains is stable.' }
+    return {
+      sentence: 'The plan for power failures controls this host, and restarts what it shut down once mains is stable.',
+    }
   }
   const hold = host.holds.find(({ code }) => LASTING_GUARDS.includes(code)) ?? host.holds[0]
   if (operation !== undefined || host.verdict === 'up' || hold === undefined) return next

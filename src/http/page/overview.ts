@@ -107,7 +107,7 @@ function modeOf(status: Status): Sections['mode'] {
   const [dry] = dryRun(status)
   if (dry !== undefined) return { state: 'dry-run', sentence: dry, resumable }
   if (holds.length > 0) return { state: 'paused', sentence: 'Recovery of all hosts is paused.', resumable }
-  return { state: 'armed', sentence: 'A host that is down is power-cycled, unless a guard holds.', resumable }
+  return { state: 'armed', sentence: 'A host that goes down is power-cycled, unless a guard blocks it.', resumable }
 }
 
 function endOf({ purpose, goal, target }: PowerRequest): Action | undefined {

@@ -31,7 +31,7 @@ export function powerFailureOf(state: State, now: At): Sections['powerFailure'] 
   if (outage.phase === 'returning') return { tone: 'warning', sentence: `Mains is back.${dry}`, since, next: latest }
   const running = outage.stages.findLast(({ begunAt, finishedAt }) => begunAt !== undefined && finishedAt === undefined)
   const stage =
-    running === undefined || outage.dryRun ? '' : ` Stage ${running.name} is in progress: ${stageWork(running.plan)}.`
+    running === undefined || outage.dryRun ? '' : ` Stage “${running.name}” is in progress: ${stageWork(running.plan)}.`
   // The plan can also run on mains: after a forced shutdown, or if a stage was committed before mains came back.
   const what = anyOnBattery(state, now) ? 'Power failure: on battery.' : 'The plan for power failures is running.'
   return { tone: 'critical', sentence: `${what}${stage}${dry}`, since, next: nextStage(state, outage, now) ?? latest }
@@ -43,7 +43,7 @@ function nextStage(state: State, outage: PowerOutage, now: At): Sentence | undef
   if (next === undefined) return undefined
   const { stage, inMs } = next
   const postponed = stage.postponedToMs === undefined ? '' : ' (postponed)'
-  const sentence = `${outage.dryRun ? 'Next would be' : 'Next is'} stage ${stage.name}${postponed}: ${stageWork(stage.plan)}.`
+  const sentence = `The next stage ${outage.dryRun ? 'would be' : 'is'} “${stage.name}”${postponed}: ${stageWork(stage.plan)}.`
   // An overdue stage has no countdown, because it waits for the previous stage to finish.
   return { sentence, due: inMs > 0 && Number.isFinite(inMs) ? Math.round(now.wallMs + inMs) : undefined }
 }

@@ -60,7 +60,7 @@ export function foreseeOrder(daemon: Daemon, order: Order): Foreseen {
       ...(order.order === 'pause' ? notStoppedByPause(look.state) : []),
       ...(freed.length === 0
         ? []
-        : [`No guard would hold any more for ${named(freed)}: a power cycle begins at once.`]),
+        : [`This removes the last guard for ${named(freed)}, so a power cycle will start immediately.`]),
     ],
     typeToConfirm: freed[0],
     facts: [freed, ended.map(({ id }) => id)],
@@ -81,7 +81,7 @@ function willOf(order: Exclude<Order, Switch>): string | undefined {
     case 'resume':
       return `Recovery of ${whom(order.target)} will be resumed.`
     case 'maintenance':
-      return `${order.host} will be in maintenance for ${spell(order.forMs)}: watched, and not power-cycled.`
+      return `${order.host} will be in maintenance for ${spell(order.forMs)}. It will still be monitored, but not power-cycled.`
     case 'maintenance-end':
       return `The maintenance of ${order.host} will end.`
     case 'clear-lockout':
@@ -133,7 +133,7 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   const will = [
     ...switchedLines(outlets, undefined, wanted),
     ...hosts.flatMap((host) => fedLines(host, wanted)),
-    switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'somebody turns it on'),
+    switchSentence(wanted, { untilMs: order.untilMs, holdMs }, 'it is turned on by hand'),
   ]
   const subject = [keys, holdMs, fed.map(({ name, mappingHash }) => [name, mappingHash])]
   if (order.goal === 'on') {
@@ -152,7 +152,7 @@ function foreseeSwitch(order: Switch, look: Look, refusal: string): Foreseen {
   const isAlive = guards.some(({ code }) => code === 'host-alive')
   const objections = guards.filter(({ code }) => !isAlive || code !== 'evidence-missing')
   const notes = [
-    ...(modeOf(state) === 'dry-run' ? ['Dry-run does not apply to this order: the power really is cut.'] : []),
+    ...(modeOf(state) === 'dry-run' ? ['Dry-run does not apply to this order: the power really will be cut.'] : []),
     ...(order.protected && outlets.some((outlet) => outlet.protected)
       ? ['It is protected, but will be switched anyway.']
       : []),

@@ -170,7 +170,8 @@ async function disarm(daemon: Daemon, request: DisarmRequest): Promise<Foreseen>
 
 function arm(daemon: Daemon, name: NodeName): Foreseen {
   const work = daemon.nodeWatchdogs?.()?.work(name)
-  if (work === undefined) return refuse('no-such-node', `No cluster has a node called ${name.node}, or several have.`)
+  if (work === undefined)
+    return refuse('no-such-node', `The name ${name.node} does not match exactly one Proxmox node.`)
   const { row } = work
   return {
     will: [
@@ -185,7 +186,9 @@ function arm(daemon: Daemon, name: NodeName): Foreseen {
 function rehearse(daemon: Daemon): Foreseen {
   if (daemon.state().policy.ups === undefined) return refuse('not-found', 'No UPS is configured.')
   return {
-    will: ['Each UPS, API, shell and power device will be asked whether it could do its part. Nothing is shut down.'],
+    will: [
+      'Each UPS, API, shell and power device will be checked for its part in the plan. Nothing will be shut down.',
+    ],
   }
 }
 
@@ -196,7 +199,7 @@ function forceShutdown(daemon: Daemon, unit: string): Foreseen {
   const hosts = ups.hosts.filter(({ units }) => units.includes(unit)).map(({ host }) => host)
   const mode = modeOf(state)
   return {
-    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`It feeds ${named(hosts)}.`])],
+    will: [forcedShutdownWarning(unit), ...(hosts.length === 0 ? [] : [`It powers ${named(hosts)}.`])],
     against: [
       'It cannot be stopped once it has begun.',
       ...(mode === 'act'

@@ -36,7 +36,7 @@ export function addPageApi(app: Hono, { daemon, onFault, closing }: PageApiParts
   app.get(PAGE_PATHS.stream, (context) => {
     if (closing.aborted) return errorAnswer(context, 'unavailable', 'The watchdog is stopping.')
     if (feed.isFull) {
-      const sentence = `${MAX_PAGE_STREAMS} pages are open, and no more are streamed to: poll ${PAGE_PATHS.overview}.`
+      const sentence = `${MAX_PAGE_STREAMS} pages are streaming, which is the limit. Poll ${PAGE_PATHS.overview} instead.`
       return errorAnswer(context, 'too-many-streams', sentence)
     }
     const visitor = visitorOf(context)

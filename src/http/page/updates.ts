@@ -83,7 +83,7 @@ export function foreseeUpdate(daemon: Daemon, action: UpdateAction): Foreseen {
     case 'resume-update':
       return {
         will: [
-          `The update will continue${action.now === true ? ', also outside its windows' : ''}: ${progressOf(run)}.`,
+          `The update will continue${action.now === true ? ', even outside its windows' : ''}: ${progressOf(run)}.`,
         ],
         against: run.state === 'stopped' ? [run.sentence] : [],
         facts: [run.id, run.state, run.code],
@@ -114,7 +114,7 @@ function foreseeStart(daemon: Daemon, action: UpdateAction & { order: 'plan-upda
     will: [
       startSentence(named(only)),
       `It will install ${securityOnly ? 'security updates only' : 'all updates'}, starting ${waits ? 'when the next window opens' : 'now'}.`,
-      'Every host is checked before the first is touched. Plan shows the result of those checks beforehand.',
+      'All hosts are checked before any is changed. Use Plan to see the results of those checks first.',
     ],
     against: [
       ...(policy.unmovableGuests === 'shut-down' ? ['Guests that cannot be migrated are shut down for a reboot.'] : []),

@@ -40,7 +40,7 @@ export function scopeOf(seen: readonly SeenCluster[], target: string | undefined
     const name = 'node' in node ? node.node : node.name
     return { ok: true, scope: nodeScope(sightOf({ watch, model }), views.views[name]) }
   }
-  return { ok: false, status: 404, sentence: `No cluster and no node of one is called ${target}. ${known(seen)}` }
+  return { ok: false, status: 404, sentence: `No cluster or node is called ${target}. ${known(seen)}` }
 }
 
 function only(seen: readonly SeenCluster[]): FoundScope {
@@ -61,7 +61,7 @@ function sightOf({ watch, model }: SeenCluster): Sight {
 
 function known(seen: readonly SeenCluster[]): string {
   const names = seen.flatMap(({ model }) => [model.cluster, ...model.nodes.map(({ name }) => name)])
-  return `Known: ${names.join(', ')}.`
+  return `Known targets: ${names.join(', ')}.`
 }
 
 /** Extracts the host from an address such as `https://10.0.0.1:8006`, `10.0.0.1:8006` or `[fd00::1]:8006`. */

@@ -120,5 +120,5 @@ function whyNobody(alerting: Alerting, channel: string | undefined): string | un
   const channels = configuredChannels(alerting.status())
   if (channels.length === 0) return 'No channel is configured, so nobody can be notified.'
   if (channel === undefined || channels.some((each) => each.channel === channel)) return undefined
-  return `No channel called ${channel} is configured; there are ${channels.map((each) => each.channel).join(', ')}.`
+  return `No channel called ${channel} is configured. Configured channels: ${channels.map((each) => each.channel).join(', ')}.`
 }

@@ -45,7 +45,7 @@ function noSuchCluster(context: Context, daemon: Daemon, name: string | undefine
   if (names.length === 0) {
     return errorAnswer(context, 'no-such-cluster', 'No Proxmox cluster is configured.')
   }
-  const there = `There ${names.length === 1 ? 'is' : 'are'} ${names.join(', ')}.`
+  const there = `Configured clusters: ${names.join(', ')}.`
   return name === undefined
     ? errorAnswer(context, 'bad-request', `Several clusters are configured: choose one. ${there}`)
     : errorAnswer(context, 'no-such-cluster', `No Proxmox cluster called ${name} is configured. ${there}`)

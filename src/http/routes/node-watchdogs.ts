@@ -16,7 +16,8 @@ import { futureOf, maybe, pastOf } from '../views/moments.ts'
 /** Adds the socket routes for the audit and for node watchdogs. */
 export function addNodeWatchdogs(app: Hono, daemon: Daemon): void {
   app.get(ROUTES.audit.path, async (context) => {
-    if (daemon.audit === undefined) return errorAnswer(context, 'unavailable', 'This watchdog cannot audit.')
+    if (daemon.audit === undefined)
+      return errorAnswer(context, 'unavailable', 'The audit is not available in this watchdog.')
     return context.json({ findings: await daemon.audit() })
   })
   app.get(ROUTES.nodeWatchdog.path, (context) =>
@@ -77,7 +78,7 @@ function noCluster(context: Context): Response {
 }
 
 function nobody(context: Context, { node }: NodeName): Response {
-  return errorAnswer(context, 'no-such-node', `No cluster has a node called ${node}, or several have.`)
+  return errorAnswer(context, 'no-such-node', `The name ${node} does not match exactly one Proxmox node.`)
 }
 
 function nodeWatchdogWorkOf({ row, working, steps }: NodeWatchdogWork, now: At): NodeWatchdogWorkAnswer {

@@ -103,7 +103,7 @@ function firstOf(lines: readonly Line[]): number | undefined {
 
 function nothingLikeIt({ title, subject }: HistoryTarget, { metric }: HistoryQuery): HistoryAnswer {
   const known = (['cpu', 'mem', 'disk', 'net', 'load'] as const).filter((each) => recipesFor(subject, each))
-  const sentence = `Proxmox records no ${metric} of ${title}; there is ${known.join(', ')}.`
+  const sentence = `Proxmox does not record ${metric} for ${title}. Available metrics: ${known.join(', ')}.`
   return { ok: false, code: 'bad-request', sentence }
 }
 
@@ -138,7 +138,7 @@ function findTarget(model: ClusterModel, given: string | undefined): FoundTarget
     return { ok: false, code: 'no-such-target', sentence }
   }
   if (another !== undefined) {
-    const sentence = `Several guests are called ${name}: say ${guests.map(({ vmid }) => vmid).join(' or ')}.`
+    const sentence = `Several guests are called ${name}: use the number ${guests.map(({ vmid }) => vmid).join(' or ')}.`
     return { ok: false, code: 'bad-request', sentence }
   }
   return single(guest.id, guestTitle(guest), 'guest')
@@ -161,7 +161,7 @@ function cluster({ cluster: name, nodes }: ClusterModel): FoundTarget {
 }
 
 function guestTitle({ vmid, name, node }: GuestModel): string {
-  return `guest ${vmid} (${name}) on ${node}`
+  return `guest ${name} (${vmid}) on ${node}`
 }
 
 type Points = ApiOutcome<readonly HistoryPoint[]>

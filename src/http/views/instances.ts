@@ -26,10 +26,13 @@ export function pairOf({ name, role, leader, trouble, instances }: PairStatus, n
 export function pairTroubles({ trouble, leader, degradation, mismatch }: PairStatus): Trouble[] {
   if (trouble !== undefined) {
     return [
-      { severity: 'critical', sentence: `etcd cannot be used, so this instance switches nothing off. ${trouble}` },
+      {
+        severity: 'critical',
+        sentence: `etcd cannot be used, so this instance will not turn anything off. ${trouble}`,
+      },
     ]
   }
-  return [leader === undefined ? 'No instance leads at the moment.' : undefined, degradation, mismatch]
+  return [leader === undefined ? 'There is currently no leader.' : undefined, degradation, mismatch]
     .filter((sentence) => sentence !== undefined)
     .map((sentence) => ({ severity: 'warning', sentence }))
 }

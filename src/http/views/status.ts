@@ -159,7 +159,12 @@ function powerTroubles({ state, now }: Look): Trouble[] {
     ...(isBack ? [{ severity: 'warning' as const, sentence: 'Mains is back, and the hosts are being started.' }] : []),
     ...(unheard.length === 0
       ? []
-      : [{ severity: 'warning' as const, sentence: `UPS ${named(unheard)}: unknown whether on mains or battery.` }]),
+      : [
+          {
+            severity: 'warning' as const,
+            sentence: `It is unknown whether UPS ${named(unheard)} is on mains or on battery.`,
+          },
+        ]),
   ]
 }
 

@@ -55,7 +55,7 @@ export function updateRunOf({ policy }: State, run: UpdateRun, now: At): UpdateR
 
 function doing(run: UpdateRun): string {
   const { lastAction, surveyed } = run
-  if (!surveyed) return 'Checking every host before the first is touched.'
+  if (!surveyed) return 'Checking all hosts before changing any.'
   const host = currentHost(run)
   if (lastAction === undefined || host?.startedAt === undefined) return `Checking ${host?.host ?? 'the cluster'}.`
   return `${lastAction.result === undefined ? 'Current' : 'Last'} action: ${lastAction.what.replace(/\.$/, '')}.`

@@ -1,8 +1,8 @@
 import type { Action } from '../../api/page.ts'
+import { DEFAULT_REASON } from '../../api/words/power.ts'
 
 /** Pauses, maintenance, silences, disarming and power-offs from the page expire after an hour by default. */
 export const DEFAULT_FOR_MS = 3_600_000
-export const DEFAULT_REASON = 'by hand'
 
 export const GOALS = { cycle: 'Power-cycle', off: 'Turn off', on: 'Turn on' } as const
 

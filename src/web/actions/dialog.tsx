@@ -51,7 +51,7 @@ function Dialog({ action, who }: { action: Action; who: Session }) {
             {namesOf(action)[1]}
           </h2>
           <div class="outcome" role="status">
-            {outcome === 'sent' ? 'Sent. Waiting for the answer…' : outcome && <Remarks remarks={outcome} />}
+            {outcome === 'sent' ? 'Sent. Waiting for the response…' : outcome && <Remarks remarks={outcome} />}
           </div>
         </div>
         {outcome !== undefined ? (
@@ -131,7 +131,7 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
       <div class="stack" aria-live="polite" aria-busy={checking}>
         {shown === undefined && <p class="dim">Checking what this would do…</p>}
         {shown?.changed && (
-          <Note tone="info">Something changed while this was open, so nothing was done. Read it again.</Note>
+          <Note tone="info">Something changed while this was open, so nothing was done. Please review it again.</Note>
         )}
         {preview && preview.will.length > 0 && (
           <div class="tight">
@@ -141,7 +141,7 @@ function Confirmation({ action, send }: { action: Action; send: (call: Preview['
         )}
         {preview && preview.against.length > 0 && (
           <Note tone="warning">
-            <h3>What speaks against it</h3>
+            <h3>Warnings</h3>
             <Sentences of={preview.against} />
           </Note>
         )}

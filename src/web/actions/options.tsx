@@ -64,7 +64,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
           )}
           {(action.protected || refusal === 'protected-outlet') && (
             <Checkbox
-              label="Switch it although it is protected"
+              label="Switch it even though it is protected"
               value={action.protected === true}
               set={(yes) => set({ ...action, protected: yes })}
             />
@@ -112,7 +112,7 @@ export function ActionOptions({ action, set, refusal }: Props) {
     case 'abort-update':
       return (
         <Checkbox
-          label="End at once and undo nothing"
+          label="End immediately without cleaning up"
           value={action.force === true}
           set={(force) => set({ ...action, force })}
         />

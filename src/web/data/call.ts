@@ -48,7 +48,7 @@ export async function call<Value>(
     const { code, sentence } = answer.error ?? answer
     return typeof sentence === 'string'
       ? failure(code, sentence)
-      : failure('no-reply', `A proxy answered with status ${response.status}.`)
+      : failure('no-reply', `A proxy responded with status ${response.status}.`)
   } catch {
     return failure('no-reply', 'The watchdog is not responding.')
   } finally {

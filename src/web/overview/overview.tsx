@@ -27,7 +27,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
   const failures = (
     <>
       {troubles.length > 0 && (
-        <Card title="Also wrong">
+        <Card title="Other problems">
           <Remarks remarks={troubles} />
         </Card>
       )}
@@ -99,7 +99,7 @@ export function OverviewScreen({ overview }: { overview: Overview }) {
       </div>
       <div class="stack">
         {patching && <PatchingCard {...patching} />}
-        <Card title="Last events" aside={more('events', 'All events')}>
+        <Card title="Recent events" aside={more('events', 'All events')}>
           <EventList events={events.slice(0, MAX_EVENTS)} />
         </Card>
         {manyHosts && hostList}

@@ -116,7 +116,7 @@ function Past({ firing }: Pick<Overview, 'firing'>) {
   return (
     <Card title="Past alerts">
       <Fetched from={recent}>
-        {() => (entries.length === 0 ? <p class="dim">None lately.</p> : <DatedTimeline entries={entries} />)}
+        {() => (entries.length === 0 ? <p class="dim">No recent alerts.</p> : <DatedTimeline entries={entries} />)}
       </Fetched>
     </Card>
   )

@@ -56,7 +56,7 @@ function Finding({ group }: { group: readonly AuditFinding[] }) {
       <Facts
         rows={[
           ['Why', <Words key="why" text={first.why} />],
-          ['Do', remedies],
+          ['Fix', remedies],
         ]}
       />
     </article>

@@ -17,7 +17,7 @@ export function Graphs({ host: { id, cluster, node } }: { host: HostRow }) {
         <Fetched from={measured}>
           {({ timesS, answerMs, watts }) => (
             <>
-              <Graph title="Answer time" unit="ms" timesS={timesS} values={answerMs} />
+              <Graph title="Response time" unit="ms" timesS={timesS} values={answerMs} />
               {watts.some((value) => value !== null) && (
                 <Graph title="Power drawn" unit="W" timesS={timesS} values={watts} />
               )}
@@ -93,7 +93,7 @@ function Graph({ title, unit, timesS, values, remark }: Series & { title: string
           label={`${title}: between ${words(Math.min(...known))} and ${words(Math.max(...known))}`}
         />
       )}
-      <p class="dim">{remark ?? (known.length <= 1 && 'Not enough has been measured yet.')}</p>
+      <p class="dim">{remark ?? (known.length <= 1 && 'Not enough data yet.')}</p>
     </figure>
   )
 }

@@ -2,9 +2,9 @@ import type { Events } from '../../../api/events.ts'
 import type { HostRow, Overview } from '../../../api/page.ts'
 import type { HostReport } from '../../../api/status.ts'
 import { failedRounds, PROBE_RESULTS, powerSentences } from '../../../api/words/explain.ts'
-import { operationBrief, operationTitle, requestLines } from '../../../api/words/power.ts'
+import { DEFAULT_REASON, operationBrief, operationTitle, requestLines } from '../../../api/words/power.ts'
 import { ActionButton } from '../../actions/button.tsx'
-import { DEFAULT_FOR_MS, DEFAULT_REASON, pausing, switching } from '../../actions/catalog.ts'
+import { DEFAULT_FOR_MS, pausing, switching } from '../../actions/catalog.ts'
 import { path } from '../../data/call.ts'
 import { withCountdown } from '../../data/live.ts'
 import { linkTo } from '../../data/route.ts'
@@ -62,7 +62,7 @@ function Host({ host, overview }: { host: HostRow; overview: Overview }) {
             title="Events"
             aside={
               <a class="more" href={linkTo('events', id)}>
-                All its events
+                All events of this host
               </a>
             }
           >
