@@ -1,6 +1,6 @@
 import type { Outlet } from '../power.ts'
 import type { Host } from '../status.ts'
-import { span } from './format.ts'
+import { spell } from './format.ts'
 import { outletName, watts } from './power.ts'
 
 /** The change of power that a user is asked to confirm. */
@@ -42,9 +42,9 @@ export function switchSentence(wanted: Wanted, { untilMs, holdMs }: Times, relea
     case 'off':
       return untilMs === 'release' || untilMs === undefined
         ? `It will be turned off and stay off until ${release}.`
-        : `It will be turned off, and on again after ${span(untilMs)}.`
+        : `It will be turned off, and on again after ${spell(untilMs)}.`
     case 'cycle':
-      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : span(holdMs)} once that is verified, and turned on again.`
+      return `It will be turned off, kept off for ${holdMs === undefined ? 'the configured time' : spell(holdMs)} once that is verified, and turned on again.`
     case 'verify':
       return 'It will be turned off briefly and on again. The test passes if the host stops responding and then comes back.'
   }

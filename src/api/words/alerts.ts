@@ -1,5 +1,5 @@
 import type { Alert, AlertReport, Delivery } from '../alerts.ts'
-import { count, localTime, span, until } from './format.ts'
+import { count, localTime, spell, until } from './format.ts'
 
 /** Explains why an alert causes no further notifications: it is muted, acknowledged or resolved. */
 export function alertRemarks({ status, muted, acknowledged, started, ended }: Alert): string {
@@ -10,7 +10,7 @@ export function alertRemarks({ status, muted, acknowledged, started, ended }: Al
         ? `muted by silence ${muted.id}`
         : `inhibited by alert ${muted.id}`,
     acknowledged === undefined ? '' : `acknowledged by ${acknowledged.by}`,
-    status === 'resolved' && ended !== undefined ? `after ${span(started.agoMs - ended.agoMs)}` : '',
+    status === 'resolved' && ended !== undefined ? `after ${spell(started.agoMs - ended.agoMs)}` : '',
   ]
   return parts.filter((part) => part !== '').join('; ')
 }
@@ -29,9 +29,9 @@ export function stateSentence(alert: Alert): string {
   const begun = localTime(started.at)
   const state =
     status === 'firing'
-      ? `firing for ${span(started.agoMs)} since ${begun}`
+      ? `firing for ${spell(started.agoMs)} since ${begun}`
       : status === 'resolved'
-        ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${span(started.agoMs - ended.agoMs)}`}`.trim()
+        ? `from ${begun}, resolved ${ended === undefined ? '' : `after ${spell(started.agoMs - ended.agoMs)}`}`.trim()
         : `at ${begun}`
   const by = source === 'own' ? 'the watchdog itself' : source
   return [severity, state, `raised by ${by}`, ...notificationOf(alert)].join(', ')
@@ -46,11 +46,11 @@ function notificationOf({ notified, reminder, muted, acknowledged }: Alert): str
 
 function mutedSentence({ by, id, since }: NonNullable<Alert['muted']>): string {
   const why = by === 'silence' ? `silence ${id} matches it` : `inhibited by alert ${id}`
-  return `Muted for ${span(since.agoMs)}: ${why}.`
+  return `Muted for ${spell(since.agoMs)}: ${why}.`
 }
 
 function acknowledgedSentence({ by, since, comment }: NonNullable<Alert['acknowledged']>): string {
-  return `Acknowledged by ${by} ${span(since.agoMs)} ago${comment === '' ? '.' : `: ${comment}`}`
+  return `Acknowledged by ${by} ${spell(since.agoMs)} ago${comment === '' ? '.' : `: ${comment}`}`
 }
 
 const MAX_REASON = 100
@@ -58,7 +58,7 @@ const MAX_REASON = 100
 export function deliveryRemarks(delivery: Delivery): string {
   const { state, delivered, created, due, digest, plain } = delivery
   const parts = [
-    state === 'delivered' && delivered !== undefined ? `within ${span(created.agoMs - delivered.agoMs)}` : '',
+    state === 'delivered' && delivered !== undefined ? `within ${spell(created.agoMs - delivered.agoMs)}` : '',
     digest ? 'in the digest' : '',
     plain ? 'as plain text' : '',
     state === 'queued' && due !== undefined ? `next try ${until(due.inMs)}` : '',

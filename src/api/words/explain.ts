@@ -1,5 +1,5 @@
 import type { HostReport } from '../status.ts'
-import { count, span, until } from './format.ts'
+import { count, spell, until } from './format.ts'
 import { outletName, outletRemarks, watts } from './power.ts'
 
 export const PROBE_RESULTS = { life: 'ok', silence: 'no reply', 'probe-broken': 'probe broken' } as const
@@ -9,7 +9,7 @@ const OF_A_HEALTHY_HOST = new Set(['host-alive', 'peers-see-it', 'evidence-missi
 
 export function failedRounds({ failures, failureThreshold, lastLife }: HostReport['host']): string[] {
   if (failures === 0 && lastLife !== undefined) return []
-  const life = lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${span(lastLife.agoMs)} ago`
+  const life = lastLife === undefined ? 'no sign of life seen yet' : `last sign of life ${spell(lastLife.agoMs)} ago`
   if (failures === 0) return [life]
   return [`${life}; no reply for ${count(failures, 'round')} (down after ${failureThreshold})`]
 }
@@ -24,7 +24,7 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
   })
   lines.push(...cycles(host))
   if (host.lockout !== undefined)
-    lines.push(`locked out for ${span(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
+    lines.push(`locked out for ${spell(host.lockout.since.agoMs)}: ${host.lockout.sentence}`)
   if (host.bootGraceUntil !== undefined) lines.push(`boot grace ends ${until(host.bootGraceUntil.inMs)}`)
   const { suspect, verified, verifying, proven = [] } = host.mapping
   const isProven = verified !== undefined || host.outlets.every((outlet) => proven.includes(outletName(outlet)))
@@ -37,7 +37,7 @@ export function powerSentences({ host }: HostReport, between = '  '): string[] {
 function cycles({ outage, maxCycles, cyclesInDay }: HostReport['host']): string[] {
   const day = cyclesInDay === 0 ? '' : `, ${cyclesInDay} in 24 hours`
   if (outage !== undefined) {
-    const since = `started ${span(outage.started.agoMs)} ago`
+    const since = `started ${spell(outage.started.agoMs)} ago`
     return [`${outage.cycles} of ${maxCycles} power cycles in this outage (${since})${day}`]
   }
   return cyclesInDay === 0 ? [] : [`power-cycled ${cyclesInDay === 1 ? 'once' : `${cyclesInDay} times`} in 24 hours`]

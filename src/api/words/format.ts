@@ -1,26 +1,10 @@
-export { count } from '../../core/phrase.ts'
+import { spell } from '../../core/phrase.ts'
 
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['m', 60_000],
-  ['s', 1_000],
-] as const
-
-/** Formats a duration with its two largest units. */
-export function span(ms: number): string {
-  const rounded = Math.max(0, Math.round(ms / 1000) * 1000)
-  const first = UNITS.findIndex(([, size]) => rounded >= size)
-  if (first < 0) return '0s'
-  const [unit, size] = UNITS[first] as (typeof UNITS)[number]
-  const next = UNITS[first + 1]
-  const amount = `${Math.floor(rounded / size)}${unit}`
-  return next === undefined ? amount : `${amount}${Math.floor((rounded % size) / next[1])}${next[0]}`
-}
+export { count, spell } from '../../core/phrase.ts'
 
 /** Formats the time until a deadline, or the time by which it is overdue. */
 export function until(inMs: number): string {
-  return inMs < -1000 ? `overdue by ${span(-inMs)}` : `in ${span(inMs)}`
+  return inMs < -1000 ? `overdue by ${spell(-inMs)}` : `in ${spell(inMs)}`
 }
 
 /** Appends the remaining time to a sentence, if there is a deadline. */

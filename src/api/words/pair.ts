@@ -1,18 +1,21 @@
 import { list } from '../../core/phrase.ts'
 import type { Pair } from '../pair.ts'
-import { count, span } from './format.ts'
+import { count, spell } from './format.ts'
 
 /** Returns one line for each instance, starting with the leader. */
 export function instanceLines({ name, leader, instances }: Pair): { isHealthy: boolean; sentence: string }[] {
   const { version } = instances.find((each) => each.name === name) ?? {}
-  const leads = leader?.since === undefined ? 'leader' : `leader for ${span(leader.since.agoMs)}`
+  const leads = leader?.since === undefined ? 'leader' : `leader for ${spell(leader.since.agoMs)}`
   return instances
     .toSorted((a, b) => Number(b.role === 'leader') - Number(a.role === 'leader'))
     .map((instance) => {
       const { role, hostsUp, problems, differences, heard } = instance
       const title = instance.name === name ? `${name} (this one)` : instance.name
       if (role === 'not-responding' || role === 'unknown') {
-        return { isHealthy: false, sentence: `${title}: ${role.replace('-', ' ')}, last seen ${span(heard.agoMs)} ago` }
+        return {
+          isHealthy: false,
+          sentence: `${title}: ${role.replace('-', ' ')}, last seen ${spell(heard.agoMs)} ago`,
+        }
       }
       const odd = [
         ...(problems.length === 0 ? [] : [few(problems)]),

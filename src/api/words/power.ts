@@ -1,6 +1,6 @@
 import { list } from '../../core/phrase.ts'
 import type { Device, Operation, Outlet, PowerRequest } from '../power.ts'
-import { span, until } from './format.ts'
+import { spell, until } from './format.ts'
 
 export function outletName(outlet: { readonly device: string; readonly outlet: string }): string {
   return outlet.outlet === '' ? outlet.device : `${outlet.device}/${outlet.outlet}`
@@ -20,7 +20,7 @@ export function outletRemarks(outlet: Outlet): string {
     outlet.offOnPurpose === undefined ? '' : `off at the request of ${outlet.offOnPurpose.by}`,
     outlet.offByPersonSince === undefined
       ? ''
-      : `turned off ${offBy(outlet)} ${span(outlet.offByPersonSince.agoMs)} ago`,
+      : `turned off ${offBy(outlet)} ${spell(outlet.offByPersonSince.agoMs)} ago`,
   ]
   return remarks.filter((remark) => remark !== '').join('; ')
 }
@@ -80,6 +80,6 @@ function requestWords({ goal, purpose, by, ends, reason }: PowerRequest): string
   // The end time is omitted, because the power failure plan keeps renewing its requests.
   if (purpose === 'ups') return `${goal === 'hands-off' ? 'controlled' : goal} by the plan for power failures${because}`
   const what = goal === 'hands-off' ? (HANDS_OFF[purpose] ?? purpose) : goal
-  const duration = ends === undefined ? 'until further notice' : `for another ${span(ends.inMs)}`
+  const duration = ends === undefined ? 'until further notice' : `for another ${spell(ends.inMs)}`
   return `${what} ${duration} (requested by ${by}${because})`
 }

@@ -1,6 +1,6 @@
 import type { AlertingBrief } from '../alerts.ts'
 import type { Host, Status } from '../status.ts'
-import { count, span, until } from './format.ts'
+import { count, spell, until } from './format.ts'
 import { outletName, outletRemarks } from './power.ts'
 
 export function healthySentence(hosts: readonly Host[], hasLooked: boolean): string {
@@ -21,7 +21,7 @@ export function isolation({ selfIsolated }: Status): string[] {
   return selfIsolated === undefined
     ? []
     : [
-        `No reference has responded for ${span(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
+        `No reference has responded for ${spell(selfIsolated.agoMs)}: the watchdog itself may be cut off. Automatic power cycles are on hold.`,
       ]
 }
 
@@ -30,7 +30,7 @@ export function watchTroubles(status: Status): string[] {
   return [
     ...status.storms.map(
       ({ cluster, since }) =>
-        `Storm in ${cluster} for ${span(since.agoMs)}: too many hosts stopped responding at the same time.`,
+        `Storm in ${cluster} for ${spell(since.agoMs)}: too many hosts stopped responding at the same time.`,
     ),
     ...status.brokenProbes.map((probe) => `The ${probe} probe is broken.`),
   ]
@@ -71,14 +71,14 @@ export function rankOf(host: Host, remarks: readonly string[] = []): number {
 export function deliveryTroubles({ channels, failing, away = [], queued, dead, drill }: AlertingBrief): string[] {
   return [
     ...(channels === 0 ? ['nobody is notified, since no channel is configured'] : []),
-    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${span(since.agoMs)}`),
+    ...failing.map(({ channel, since }) => `channel ${channel} has been failing for ${spell(since.agoMs)}`),
     ...away.map(
-      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${span(since.agoMs)}`,
+      ({ channel, server, since }) => `${server} of ${channel} has been unreachable for ${spell(since.agoMs)}`,
     ),
     ...(queued === 0 || failing.length === 0
       ? []
       : [`${count(queued, 'message')} ${queued === 1 ? 'is waiting' : 'are waiting'}`]),
     ...(dead === 0 ? [] : [`${count(dead, 'message')} never arrived (\`alerts dead\`)`]),
-    ...(drill?.ok === false ? [`the last drill, ${span(drill.started.agoMs)} ago, FAILED`] : []),
+    ...(drill?.ok === false ? [`the last drill, ${spell(drill.started.agoMs)} ago, FAILED`] : []),
   ]
 }

@@ -1,7 +1,7 @@
 import { count, list } from '../../core/phrase.ts'
 import type { Remark, Tone } from '../page.ts'
 import type { HostUpdateAnswer, UpdatePlan, UpdateRunAnswer, Updates } from '../updates.ts'
-import { span } from './format.ts'
+import { spell } from './format.ts'
 
 export const NOT_CONFIGURED = 'Host updates are not configured: add `updates: {}` to the configuration.'
 
@@ -24,7 +24,7 @@ export function scheduleSentence({ automatic, windows, opens }: NonNullable<Upda
 
 /** Formats an estimated duration, rounded to whole minutes. */
 function roughly(ms: number): string {
-  return span(Math.max(1, Math.round(ms / 60_000)) * 60_000).replace(/(?<=[dhm])0[hms]$/, '')
+  return spell(Math.max(1, Math.round(ms / 60_000)) * 60_000)
 }
 
 export function isDone({ step, result }: Pick<HostUpdateAnswer, 'step' | 'result'>): boolean {

@@ -1,7 +1,7 @@
 import { WOULD_SHOW } from '../../core/reboots/advice.ts'
 import { REBOOT_CAUSES, type RebootCause } from '../../core/reboots/types.ts'
 import type { Reboot, RebootVerdictReport } from '../reboots.ts'
-import { span } from './format.ts'
+import { spell } from './format.ts'
 
 export const SOURCES: Readonly<Record<RebootVerdictReport['lines'][number]['source'], string>> = {
   previous: 'the previous boot',
@@ -20,7 +20,7 @@ export function howSure({ cause, confidence }: RebootVerdictReport): string {
 /** Describes how long the node was down, if both the start and the end of the downtime are known. */
 export function downFor(verdict: RebootVerdictReport & Partial<Pick<Reboot, 'began' | 'lastLife'>>): string {
   const { began, lastLife } = verdict
-  return began === undefined || lastLife === undefined ? '' : `; down for ${span(lastLife.agoMs - began.agoMs)}`
+  return began === undefined || lastLife === undefined ? '' : `; down for ${spell(lastLife.agoMs - began.agoMs)}`
 }
 
 function wouldShow(cause: RebootCause): string {

@@ -1,6 +1,6 @@
 import type { PlacedFinding, Way } from '../../alertmanager/check.ts'
 import { withBothNames } from '../../api/former-names.ts'
-import { span } from '../../api/words/format.ts'
+import { spell } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, tame } from '../text/paint.ts'
@@ -62,7 +62,7 @@ function waysWords(ways: readonly Way[]): string {
   return ways
     .map(({ receiver, tellsSomebody, everyMs }) => {
       if (receiver === '') return 'nobody'
-      const remark = tellsSomebody ? `repeated every ${span(everyMs)}` : 'which notifies nobody'
+      const remark = tellsSomebody ? `repeated every ${spell(everyMs)}` : 'which notifies nobody'
       return `${tame(receiver)} (${remark})`
     })
     .join(' and to ')

@@ -8,7 +8,7 @@ import {
   reasonOf,
   stateSentence,
 } from '../../api/words/alerts.ts'
-import { localTime, span, until } from '../../api/words/format.ts'
+import { localTime, spell, until } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Style, tame } from '../text/paint.ts'
@@ -45,7 +45,7 @@ export function alertsTable(alerts: readonly Alert[], canvas: Canvas): string[] 
     String(alert.id),
     { text: alert.severity, style: alert.status === 'resolved' ? undefined : ALERT_STYLE[alert.severity] },
     { text: stateOf(alert), style: alert.status === 'resolved' ? 'green' : undefined },
-    span(alert.started.agoMs),
+    spell(alert.started.agoMs),
     brief(alert.name, 40),
     alert.summary === alert.name ? '' : brief(alert.summary, MAX_SUMMARY),
     alertRemarks(alert),
@@ -133,7 +133,7 @@ export function messagesTable(deliveries: readonly Delivery[], canvas: Canvas): 
     delivery.receiver,
     String(delivery.step + 1),
     { text: delivery.state, style: STATE_STYLE[delivery.state] },
-    span(delivery.created.agoMs),
+    spell(delivery.created.agoMs),
     String(delivery.attempts),
     deliveryRemarks(delivery),
   ])
@@ -156,7 +156,7 @@ export function deadLettersTable(deliveries: readonly Delivery[], canvas: Canvas
     delivery.channel,
     delivery.receiver,
     { text: delivery.severity, style: ALERT_STYLE[delivery.severity] },
-    span(delivery.created.agoMs),
+    spell(delivery.created.agoMs),
     String(delivery.attempts),
     reasonOf(delivery) || 'it expired',
   ])

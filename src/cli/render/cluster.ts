@@ -1,6 +1,6 @@
 import type { Cluster, ClusterNode, ClusterStorage, Unread } from '../../api/cluster.ts'
 import { cephWords, guestsLine, haWords, isUnused, qdeviceWords, standingWords } from '../../api/words/cluster.ts'
-import { count, percent, share, span } from '../../api/words/format.ts'
+import { count, percent, share, spell } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { type Paint, type Style, tame } from '../text/paint.ts'
@@ -66,7 +66,7 @@ function notRead(all: readonly Unread[], { paint, columns }: Canvas): string[] {
     const isMost = sections.length > MAX_SECTIONS
     const parts = sections.length === 0 ? '' : ` (${isMost ? `${sections.length} parts` : sections.join(', ')})`
     const ages = those.flatMap(({ lastReadAgeMs }) => lastReadAgeMs ?? [])
-    const last = ages.length === 0 ? 'never read' : `last read ${span(Math.max(...ages))} ago`
+    const last = ages.length === 0 ? 'never read' : `last read ${spell(Math.max(...ages))} ago`
     const text = `${tame(node)}${parts}: ${paint('yellow', code)}, ${last}: ${tame(sentence)}`
     return `  ${wrap(text, columns === 0 ? 0 : columns - 2, '    ')}`
   })
@@ -103,7 +103,7 @@ function row(node: ClusterNode): Cell[] {
     stateOf(node),
     seenBy(node),
     viewOf(node),
-    node.uptimeS === undefined ? '' : span(node.uptimeS * 1000),
+    node.uptimeS === undefined ? '' : spell(node.uptimeS * 1000),
     node.version ?? '',
     node.cpuRatio === undefined ? '' : percent(node.cpuRatio),
     used(node.memoryBytes, node.memoryMaxBytes),
@@ -138,7 +138,7 @@ const VIEW_STYLE: Readonly<Record<ClusterNode['standing'], Style | undefined>> =
 
 function viewOf({ standing, viewAgeMs }: ClusterNode): Cell {
   if (standing === 'fresh') return ''
-  const age = viewAgeMs === undefined ? '' : span(viewAgeMs)
+  const age = viewAgeMs === undefined ? '' : spell(viewAgeMs)
   const text = standing === 'silent' ? 'never read' : standing === 'no-quorum' ? 'no quorum' : `stale ${age}`
   return { text, style: VIEW_STYLE[standing] }
 }
@@ -224,7 +224,7 @@ function replicationTable({ replication }: Cluster, canvas: Canvas): string[] {
     id,
     source,
     target,
-    lastSync === undefined ? { text: 'never', style: 'yellow' } : `${span(lastSync.agoMs)} ago`,
+    lastSync === undefined ? { text: 'never', style: 'yellow' } : `${spell(lastSync.agoMs)} ago`,
     idle !== undefined
       ? idle
       : failures === 0
@@ -246,6 +246,6 @@ function taskTable({ tasks }: Cluster, canvas: Canvas): string[] {
     { title: 'BY', spare: 1 },
     { title: 'FOR', right: true },
   ]
-  const rows = tasks.map(({ node, type, id, user, started }) => [node, type, id, user, span(started.agoMs)])
+  const rows = tasks.map(({ node, type, id, user, started }) => [node, type, id, user, spell(started.agoMs)])
   return table(columns, rows, canvas)
 }

@@ -1,6 +1,6 @@
 import type { Guest, Guests, GuestsBrief } from '../../api/cluster.ts'
 import { guestsLine } from '../../api/words/cluster.ts'
-import { percent, share, span } from '../../api/words/format.ts'
+import { percent, share, spell } from '../../api/words/format.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
@@ -36,7 +36,7 @@ function row(guest: Guest): Cell[] {
     guest.name,
     guest.node,
     stateOf(guest),
-    running === true ? span(guest.uptimeS * 1000) : '',
+    running === true ? spell(guest.uptimeS * 1000) : '',
     running === true ? percent(guest.cpuRatio) : '',
     running === true && guest.memoryMaxBytes > 0 ? share(guest.memoryBytes, guest.memoryMaxBytes) : '',
     haOf(guest),

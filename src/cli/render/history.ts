@@ -1,5 +1,5 @@
 import type { History, HistoryLine } from '../../api/cluster.ts'
-import { bytes, clockTime, localTime, percent, span } from '../../api/words/format.ts'
+import { bytes, clockTime, localTime, percent, spell } from '../../api/words/format.ts'
 import { chartRows, columnsOf, niceTop } from '../../core/history/chart.ts'
 import { sampleAt } from '../../core/history/lines.ts'
 import { wrap } from '../../core/layout.ts'
@@ -58,7 +58,7 @@ export function shortTime(iso: string): string {
 function resolutionWords({ resolutionS, cf, timeframe }: History): string {
   if (resolutionS === null) return 'fewer than two data points'
   const what = cf === 'MAX' ? 'the highest value' : 'the average'
-  return `each point is ${what} of ${span(resolutionS * 1000).replace(/0s$/, '')} (Proxmox timeframe: ${timeframe})`
+  return `each point is ${what} of ${spell(resolutionS * 1000)} (Proxmox timeframe: ${timeframe})`
 }
 
 function numbers(history: History, line: HistoryLine, { atMs, paint }: HistoryCanvas): string {

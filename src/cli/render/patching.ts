@@ -1,5 +1,5 @@
 import type { PatchRunAnswer } from '../../api/patching.ts'
-import { localTime, span } from '../../api/words/format.ts'
+import { localTime, spell } from '../../api/words/format.ts'
 import { patchDetailOf, patchStateOf } from '../../api/words/patching.ts'
 import type { Canvas } from '../text/canvas.ts'
 import { tame } from '../text/paint.ts'
@@ -22,7 +22,7 @@ const STYLES = {
 export function renderPatchRun(run: PatchRunAnswer | undefined, canvas: Canvas): string {
   if (run === undefined) return NONE
   const { id, playbook, started, sentence, guests } = run
-  const title = `Run ${id}${playbook === undefined ? '' : ` of ${playbook}`}, started ${span(started.agoMs)} ago`
+  const title = `Run ${id}${playbook === undefined ? '' : ` of ${playbook}`}, started ${spell(started.agoMs)} ago`
   const rows = guests.map((guest) => [
     guest.name,
     { text: patchStateOf(guest, run), style: STYLES[guest.state] },

@@ -1,5 +1,5 @@
 import type { Device, Operation, Outlet } from '../../api/power.ts'
-import { span, until } from '../../api/words/format.ts'
+import { spell, until } from '../../api/words/format.ts'
 import { deviceState, operationTitle, outletName, outletRemarks, watts } from '../../api/words/power.ts'
 import { wrap } from '../../core/layout.ts'
 import type { Canvas } from '../text/canvas.ts'
@@ -26,7 +26,7 @@ export function outletsTable(outlets: readonly Outlet[], canvas: Canvas): string
     { text: outlet.state, style: stateStyle(outlet.state) },
     { text: watts(outlet.watts), style: outlet.overLimit ? 'red' : undefined },
     outlet.maxWatts === undefined ? '' : `${outlet.maxWatts} W`,
-    outlet.read === undefined ? 'never' : `${span(outlet.read.agoMs)} ago`,
+    outlet.read === undefined ? 'never' : `${spell(outlet.read.agoMs)} ago`,
     outletRemarks(outlet),
   ])
   return table(columns, rows, canvas)

@@ -1,6 +1,6 @@
 import type { AlertingBrief } from '../../api/alerts.ts'
 import type { Host, Status } from '../../api/status.ts'
-import { span, withDue } from '../../api/words/format.ts'
+import { spell, withDue } from '../../api/words/format.ts'
 import { instanceLines } from '../../api/words/pair.ts'
 import { outletName, outletRemarks, requestLines, watts } from '../../api/words/power.ts'
 import {
@@ -78,7 +78,7 @@ function hostsNotUp(hosts: readonly Host[]): NonNullable<Status['troubles']> {
 /** Renders the health of the watchdog itself and of alert delivery. */
 function watchdog(status: Status, { paint, columns }: Canvas): string[] {
   const { round, health, version, started, mode } = status
-  const turn = round.started === undefined ? 'no round yet' : `last round ${span(round.started.agoMs)} ago`
+  const turn = round.started === undefined ? 'no round yet' : `last round ${spell(round.started.agoMs)} ago`
   const state = health.live
     ? health.ready
       ? paint('green', 'healthy')
@@ -86,7 +86,7 @@ function watchdog(status: Status, { paint, columns }: Canvas): string[] {
     : paint('red', 'UNHEALTHY')
   const troubles = [...health.reasons, ...watchTroubles(status)]
   return [
-    wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${span(started.agoMs)} (${version})`, columns, '  '),
+    wrap(`Watchdog ${state}, mode ${mode}, ${turn}, up ${spell(started.agoMs)} (${version})`, columns, '  '),
     ...troubles.map((sentence) => paint('red', wrap(`! ${sentence}`, columns, '  '))),
     ...dryRun(status).map((sentence) => paint('yellow', wrap(sentence, columns, '  '))),
     ...(health.alerting === undefined ? [] : [wrap(alertsBrief(health.alerting, paint), columns, '  ')]),
@@ -120,7 +120,7 @@ function hosts(status: Status, canvas: Canvas): string[] {
     severalClusters ? host.cluster : '',
     host.address,
     { text: host.verdict, style: VERDICT_STYLE[host.verdict] },
-    host.since === undefined ? '' : span(host.since.agoMs),
+    host.since === undefined ? '' : spell(host.since.agoMs),
     host.failures === 0 ? '' : { text: String(host.failures), style: 'yellow' },
     cycles(host),
     host.outlets.map((outlet) => `${outletName(outlet)} ${outlet.state}`).join(', '),

@@ -1,5 +1,5 @@
 import type { UpdatePlan, UpdateRunAnswer, Updates } from '../../api/updates.ts'
-import { localTime, span } from '../../api/words/format.ts'
+import { localTime, spell } from '../../api/words/format.ts'
 import {
   hostDetails,
   hostState,
@@ -35,7 +35,7 @@ export function renderUpdateRun(run: UpdateRunAnswer, canvas: Canvas): string {
   const rows = hosts.map((host) => {
     const { text, tone } = hostState(host, run)
     const ms = isAtWork(host, run) ? host.since.agoMs : host.tookMs
-    return [host.host, { text, style: STYLES[tone] }, ms === undefined ? '' : span(ms), hostDetails(host)]
+    return [host.host, { text, style: STYLES[tone] }, ms === undefined ? '' : spell(ms), hostDetails(host)]
   })
   const columns = [
     { title: 'HOST' },
@@ -48,7 +48,7 @@ export function renderUpdateRun(run: UpdateRunAnswer, canvas: Canvas): string {
     ...(state === 'paused' || state === 'stopped' ? [...leftoverLines(run), CONTINUE] : []),
   ]
   return [
-    `${title} ${paint(STYLES[RUN_TONES[state]], state)}: ${progressOf(run)}. Started ${span(started.agoMs)} ago by ${tame(by)}.`,
+    `${title} ${paint(STYLES[RUN_TONES[state]], state)}: ${progressOf(run)}. Started ${spell(started.agoMs)} ago by ${tame(by)}.`,
     tame(sentence),
     '',
     ...table(columns, rows, canvas),
@@ -69,7 +69,7 @@ export function renderUpdateHistory(runs: readonly UpdateRunAnswer[], canvas: Ca
     localTime(started.at),
     by,
     { text: state, style: STYLES[RUN_TONES[state]] },
-    ended === undefined ? '' : span(started.agoMs - ended.agoMs),
+    ended === undefined ? '' : spell(started.agoMs - ended.agoMs),
     sentence,
   ])
   return table(columns, rows, canvas).join('\n')
@@ -89,7 +89,7 @@ export function renderUpdatePlan(plan: UpdatePlan, allPackages: boolean, { paint
     ...host.warnings.map((sentence) => line(`Warning: ${sentence}`, 'yellow')),
     ...packageLines(host.packages ?? [], allPackages).map((text) => line(text, 'dim')),
     ...plannedGuests(host).map((sentence) => line(sentence)),
-    ...host.steps.map(({ atMs, what }) => line(`${`+${span(atMs)}`.padEnd(8)} ${what}`)),
+    ...host.steps.map(({ atMs, what }) => line(`${`+${spell(atMs)}`.padEnd(12)} ${what}`)),
     ...(host.ifRebootHangs === undefined ? [] : [line(host.ifRebootHangs)]),
   ])
   return [paint(STYLES[verdict.tone], verdict.sentence), ...against(plan.objections), ...hosts].join('\n')

@@ -1,5 +1,5 @@
 import type { Reboot, Reboots, RebootVerdictReport } from '../../api/reboots.ts'
-import { localTime, span } from '../../api/words/format.ts'
+import { localTime, spell } from '../../api/words/format.ts'
 import { couldBe, downFor, howSure, SOURCES } from '../../api/words/why.ts'
 import { wrap, wrapLines } from '../../core/layout.ts'
 import { ADVICE } from '../../core/reboots/advice.ts'
@@ -18,7 +18,7 @@ export function renderWhy({ cluster, node, host, reboots }: Reboots, boot: numbe
   const { paint } = canvas
   if (reboot === undefined) return ''
   const name = host === undefined || host === node ? '' : `, host ${host}`
-  const began = `rebooted ${span(reboot.began.agoMs)} ago, at ${localTime(reboot.began.at)}`
+  const began = `rebooted ${spell(reboot.began.agoMs)} ago, at ${localTime(reboot.began.at)}`
   const heading = `${paint('bold', tame(node))} (cluster ${tame(cluster)}${tame(name)}) ${began}`
   const earlier = reboots.filter((each) => each.boot < boot).slice(0, MAX_EARLIER)
   const parts = [heading, ...verdictSections(reboot, canvas), ...earlierSection(earlier, canvas)]

@@ -1,7 +1,7 @@
 import type { Action, Overview, Sections } from '../../api/page.ts'
 import type { PowerRequest } from '../../api/power.ts'
 import type { Status } from '../../api/status.ts'
-import { span } from '../../api/words/format.ts'
+import { spell } from '../../api/words/format.ts'
 import { instanceLines } from '../../api/words/pair.ts'
 import { requestLines } from '../../api/words/power.ts'
 import { dryRun } from '../../api/words/status.ts'
@@ -121,7 +121,7 @@ function endOf({ purpose, goal, target }: PowerRequest): Action | undefined {
 function disarmRequest({ cluster, node, goal, by, rearmAt, note }: DisarmRow, now: At): Sections['requests'][number] {
   const id = `node-watchdog ${cluster}/${node}`
   if (goal === 'armed') return { id, sentence: `Watchdog of ${node}: ${note}` }
-  const long = rearmAt === undefined ? 'permanently' : `for another ${span(leftMs(rearmAt, now))}`
+  const long = rearmAt === undefined ? 'permanently' : `for another ${spell(leftMs(rearmAt, now))}`
   return {
     id,
     sentence: `Watchdog of ${node}: disarmed by ${by} ${long}. ${note}`,

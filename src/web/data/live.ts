@@ -7,7 +7,7 @@ import {
   type Sentence,
   type Update,
 } from '../../api/page.ts'
-import { span, withDue } from '../../api/words/format.ts'
+import { spell, withDue } from '../../api/words/format.ts'
 import { call, relative } from './call.ts'
 import { isDenied, refreshSession, session } from './session.ts'
 import { Shared } from './shared.ts'
@@ -39,7 +39,7 @@ export const isStale = () => live.value.problem !== undefined || ageMs() > STALE
 /** Returns the current time on the watchdog's clock, regardless of this device's clock. */
 export const now = (): Moment => (last?.now ?? 0) + ageMs()
 
-export const ageOf = (moment: Moment) => span(now() - moment)
+export const ageOf = (moment: Moment) => spell(now() - moment)
 
 export function withCountdown({ sentence, due }: Sentence): string {
   return withDue(sentence, due === undefined ? undefined : { inMs: due - now() })

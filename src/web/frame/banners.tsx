@@ -1,5 +1,5 @@
 import type { Overview, Remark } from '../../api/page.ts'
-import { span } from '../../api/words/format.ts'
+import { spell } from '../../api/words/format.ts'
 import { clock } from '../../api/words/ups-plan.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { POSTPONING } from '../actions/catalog.ts'
@@ -35,7 +35,7 @@ export function ConnectionBanner() {
   const { overview, problem } = live.value
   const lost = isStale()
   if (!lost && !overview?.watchdog.stale) return null
-  const age = overview && (lost ? span(ageMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
+  const age = overview && (lost ? spell(ageMs()) : ageOf(overview.watchdog.lastRound ?? overview.watchdog.started))
   return (
     <div class="ribbon warning">
       <Icon name="warning" />

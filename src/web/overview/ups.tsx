@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import type { Overview, UnitRow } from '../../api/page.ts'
-import { span } from '../../api/words/format.ts'
+import { spell } from '../../api/words/format.ts'
 import { chargeOf, loadOf, statusOf } from '../../api/words/ups.ts'
 import { ageOf } from '../data/live.ts'
 import { Card } from '../parts/card.tsx'
@@ -30,7 +30,7 @@ function Unit({ unit }: { unit: UnitRow }) {
   const { name, tone, supply, since, chargePercent, runtimeMs } = unit
   const figures = [
     ['Charge', chargeOf(unit)],
-    ['Time left', runtimeMs === undefined ? '' : span(runtimeMs)],
+    ['Time left', runtimeMs === undefined ? '' : spell(runtimeMs)],
     ['Load', loadOf(unit)],
   ]
   return (

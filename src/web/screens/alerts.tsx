@@ -1,7 +1,7 @@
 import type { Alert, AlertingReport, NotificationChannel } from '../../api/alerts.ts'
 import type { Overview } from '../../api/page.ts'
 import { alertRemarks } from '../../api/words/alerts.ts'
-import { span, until } from '../../api/words/format.ts'
+import { spell, until } from '../../api/words/format.ts'
 import { ActionButton } from '../actions/button.tsx'
 import { legRemarks } from '../actions/outcome.ts'
 import { now } from '../data/live.ts'
@@ -67,7 +67,7 @@ function Channels() {
             )}
             {drill && (
               <>
-                <h3>Last drill, {span(drill.started.agoMs)} ago</h3>
+                <h3>Last drill, {spell(drill.started.agoMs)} ago</h3>
                 <Remarks remarks={legRemarks(drill.legs)} />
               </>
             )}
@@ -82,13 +82,13 @@ function Channel({ name, type, failing, queued, dead, lastDelivered }: Notificat
   return (
     <li>
       <p class="row">
-        <b>{name}</b> {failing && <Badge tone="critical">failing for {span(failing.since.agoMs)}</Badge>}
+        <b>{name}</b> {failing && <Badge tone="critical">failing for {spell(failing.since.agoMs)}</Badge>}
       </p>
       {failing?.error && <p class="sentences">{failing.error.sentence}</p>}
       <p class="dim">
         {dotted(
           type !== name && type,
-          lastDelivered ? `last delivered ${span(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
+          lastDelivered ? `last delivered ${spell(lastDelivered.agoMs)} ago` : 'nothing delivered yet',
           queued > 0 && `${queued} waiting`,
           dead > 0 && `${dead} never arrived`,
         )}
