@@ -73,7 +73,7 @@ test('a restart of the watchdog is shown, and the page reconnects without losing
   await card(page, 'Hosts').waitFor()
   await site().stop()
   try {
-    await shows(topBar(page), /Connection lost.*What you see is \S+ old/)
+    await shows(topBar(page), /Connection lost.*What you see is \d.* old/)
     await shows(headline(page), /^Last known/)
     expect(await barriersOn(page)).toEqual([])
   } finally {
@@ -126,7 +126,7 @@ test('an order whose response arrives after a page reload is carried out once, a
   await button(page, 'Start maintenance').click()
   await button(dialog(page), 'Start maintenance').click()
   await expect.poll(() => orders).toBe(1)
-  await shows(dialog(page), 'Waiting for the answer')
+  await shows(dialog(page), 'Waiting for the response')
   await page.reload()
   await button(page, 'End maintenance').waitFor()
   await shows(card(page, 'Events'), 'admin')

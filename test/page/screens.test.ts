@@ -57,7 +57,7 @@ test('the script for graphs is fetched when a host is opened, and draws all four
   const pve1 = link(card(page, 'Hosts'), 'pve1')
   await pve1.waitFor()
   await Promise.all([page.waitForRequest(/assets\/plot-.*\.js$/), pve1.click()])
-  for (const name of ['Answer time', 'Power drawn', 'CPU', 'Memory']) {
+  for (const name of ['Response time', 'Power drawn', 'CPU', 'Memory']) {
     await card(page, 'Graphs').getByRole('img', { name }).locator('canvas').waitFor()
   }
 })

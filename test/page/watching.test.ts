@@ -84,7 +84,7 @@ test('a power failure counts down to each stage, and notification failures are s
   await button(page, 'Pause').waitFor()
   site().channel.order('discord-down')
   await site().lab.act({ kind: 'mains-off' })
-  await shows(banner, /^\d+:\d\d .*stage secondaries: pve2, pve3 and pve4 shut down/)
+  await shows(banner, /^\d+:\d\d .*stage is “secondaries”: pve2, pve3 and pve4 shut down/)
   const atFirst = await secondsLeft()
   await expect.poll(secondsLeft).toBeLessThan(atFirst)
   await shows(headline(page), 'On battery')
@@ -96,5 +96,5 @@ test('a power failure counts down to each stage, and notification failures are s
 
   await link(banner, 'See the plan').tap()
   await shows(card(page, 'So far'), /Stage secondaries:? (?!not started)/)
-  await shows(banner, 'stage last: pve1')
+  await shows(banner, 'stage is “last”: pve1')
 })
