@@ -25,7 +25,7 @@ await phone.goto(site.url)
 console.error('Waiting a minute for the history bars to fill ...')
 await desktop.getByRole('img', { name: 'of the last 30 rounds' }).first().waitFor()
 await phone.getByRole('button', { name: /pve2 on/ }).click()
-await phone.getByText('What speaks against it').waitFor()
+await phone.getByText('Warnings').waitFor()
 await take(phone, 'action')
 await phone.getByRole('button', { name: 'Cancel' }).click()
 

@@ -39,7 +39,7 @@ test('the lab plans, pauses, resumes, aborts and finishes updates, and ends a hu
   const results = async () => (await status()).hosts.map(({ host, result }) => `${host} ${result}`)
   // A busy machine may time out a call of the API, which the plan reports as an objection.
   const plan = (flags: string) => expect.poll(() => command(`updates plan ${flags}`).catch(String), { interval: 1_000 })
-  await plan('--packages').toMatch(/^An update of 4 hosts .* Nothing speaks against it\. .* 6\.14\.11-4 -> 6\.14\.11-5/)
+  await plan('--packages').toMatch(/^An update of 4 hosts .* No problems were found\. .* 6\.14\.11-4 -> 6\.14\.11-5/)
 
   await command('lab hang-reboot pve3')
   await command('updates run --yes --no-wait --only pve3 pve4')
