@@ -83,7 +83,7 @@ describe('when many connections are open', () => {
     const crowd = new Crowd()
     crowd.come('10.0.0.9')
     crowd.many(2 * MAX_CONNECTIONS)
-    expect(crowd.said).toEqual([expect.stringMatching(/512 of them from 10\.0\.0\.5; at most 512 are held.* 1 since/)])
+    expect(crowd.said).toEqual([expect.stringMatching(/512 of them from 10\.0\.0\.5; the limit is 512.*\(1 since/)])
     crowd.nowMs = 60_000
     crowd.come()
     expect(crowd.said).toHaveLength(2)

@@ -111,7 +111,7 @@ describe('a notification of Proxmox', () => {
 
   it.each([
     [null, 'an object is expected'],
-    [{}, 'title: it is missing'],
+    [{}, 'title and message are both missing'],
   ])('the Proxmox payload %j is rejected', (payload, reason) => {
     const { incoming, reasons } = fromProxmox(payload, NOW)
     expect(incoming).toEqual([])

@@ -36,7 +36,7 @@ describe('more alerts than fit', () => {
     expect(taken).toBeGreaterThan(1_000)
     expect([status, text]).toEqual([
       413,
-      expect.stringContaining(`${taken} of its alerts were taken, and ${5_000 - taken}`),
+      expect.stringContaining(`${taken} of its alerts were accepted, and ${5_000 - taken}`),
     ])
     expect(ours()).toMatchObject([{ severity: 'critical', labels: { sender: '127.0.0.1' } }])
     const description = ours()[0]?.annotations.description

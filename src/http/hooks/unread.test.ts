@@ -76,9 +76,9 @@ describe('an unreadable hook request', () => {
     expect((await call('/hooks/proxmox', undefined, { method: 'GET' })).status).toBe(405)
     expect(alerting.alerts.map(({ annotations }) => annotations.description)).toEqual([
       expect.stringContaining('The body is empty'),
-      expect.stringContaining('at most 65,536 are taken'),
+      expect.stringContaining('the limit is 65,536'),
       expect.stringContaining('xxx'),
-      expect.stringContaining('It came as GET'),
+      expect.stringContaining('The request used GET'),
     ])
   })
 

@@ -61,7 +61,7 @@ test.each<[string, Partial<FakeDaemon>, string, string]>([
     'the first round',
     { current: calm({ hostsNow: {} }), wrong: { ready: false } },
     'unknown',
-    'Nothing is known yet: the first round is in progress.',
+    'Waiting for the results of the first probe round.',
   ],
 ])('the headline for %s has the right tone and text', async (_, situation, tone, sentence) => {
   expect((await look(situation)).headline).toMatchObject({ tone, sentence })

@@ -19,7 +19,7 @@ test.each<[Partial<StagePolicy>, string]>([
   const due = banner()?.next?.due ?? Number.NaN
   site.until(() => site.outage()?.stages[0]?.begunAt !== undefined, 3_000)
   expect(Math.abs(site.now().wallMs - due)).toBeLessThan(30_000)
-  expect(banner()?.sentence).toContain('Stage all is in progress')
+  expect(banner()?.sentence).toContain('Stage “all” is in progress')
   site.run(5 * MINUTE)
   site.world.mains(true)
   site.until(() => site.outage()?.phase === 'returning', 3_000)

@@ -50,7 +50,7 @@ test.each(['pve2', 'strip/1'])(
 
 test('in dry-run the preview warns that an order really cuts power', async () => {
   const { against } = await preview(cycle('pve2'), { ...dead(), policy: { ...POLICY, mode: 'dry-run' } })
-  expect(against).toEqual(['Dry-run does not apply to this order: the power really is cut.'])
+  expect(against).toEqual(['Dry-run does not apply to this order: the power really will be cut.'])
 })
 
 test.each<[string, Action, State?]>([
@@ -70,7 +70,7 @@ test('a resume requires typing the name only if it would start a power cycle', a
   const resume = { order: 'resume', target: '*' } as const
   expect(await preview(resume, ordered(dead(), pause))).toMatchObject({
     typeToConfirm: 'pve2',
-    against: [expect.stringContaining('a power cycle begins')],
+    against: [expect.stringContaining('a power cycle will start')],
   })
   expect(await preview(resume, ordered(calm(), pause))).toMatchObject({ typeToConfirm: undefined, against: [] })
 })
@@ -78,7 +78,7 @@ test('a resume requires typing the name only if it would start a power cycle', a
 test('the preview for turning on a host that another user turned off says who did and why', async () => {
   const off = ordered(calm(), { ...cycle('pve2'), goal: 'off', untilMs: 'release', protected: false, by: 'cli:root' })
   expect(await preview({ ...cycle('strip/1'), goal: 'on' }, off)).toMatchObject({
-    against: ['pve2: off by cli:root until further notice: test'],
+    against: ['pve2: off until further notice (requested by cli:root: test)'],
   })
 })
 
@@ -120,7 +120,7 @@ test.each<[RouteName, Action, string]>([
   ['drill', { order: 'drill' }, 'test alert'],
   ['disarmNodeWatchdog', { order: 'disarm', node: 'pve1', forMs: HOUR }, 'disarmed for 1 h'],
   ['armNodeWatchdog', { order: 'arm', node: 'pve1' }, 'armed again'],
-  ['rehearseUps', { order: 'rehearse' }, 'Nothing is shut down'],
+  ['rehearseUps', { order: 'rehearse' }, 'Nothing will be shut down'],
   ['upsForce', { order: 'force-shutdown', ups }, 'even on mains'],
 ])('the preview for %s changes nothing, and returns a request that the route accepts', async (name, action, words) => {
   const parts = everything()

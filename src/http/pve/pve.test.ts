@@ -121,7 +121,7 @@ describe('/pve beside prometheus-pve-exporter', () => {
 
   it('/pve returns a plain-text 404 for an unknown target', async () => {
     expect(await scrape('?target=pve9', 404)).toBe(
-      'No cluster and no node of one is called pve9. Known: home, pve1, pve2, pve3.\n',
+      'No cluster or node is called pve9. Known targets: home, pve1, pve2, pve3.\n',
     )
     served.daemon.watched = []
     expect(await scrape('', 404)).toBe('No Proxmox cluster is configured.\n')

@@ -94,7 +94,7 @@ describe('GET /api/v1/clusters/:cluster/guests', () => {
   it('the error for an unknown cluster lists the configured ones', async () => {
     expect(await errorOf('/api/v1/clusters/attic/guests', 404)).toEqual({
       code: 'no-such-cluster',
-      sentence: 'No Proxmox cluster called attic is configured. There is home.',
+      sentence: 'No Proxmox cluster called attic is configured. Configured clusters: home.',
     })
   })
 })
@@ -165,7 +165,7 @@ describe('GET /api/v1/history', () => {
       'metric=load&target=102',
       400,
       'bad-request',
-      /Proxmox records no load of guest 102 \(app3\) on pve1; there is cpu, mem, disk, net\./,
+      /Proxmox does not record load for guest app3 \(102\) on pve1\. Available metrics: cpu, mem, disk, net\./,
     ],
     ['metric=heat', 400, 'bad-request', /metric/],
     ['metric=cpu&from=2025-03-02T00:00:00Z', 400, 'bad-request', /future/],
