@@ -24,7 +24,7 @@ describe('alerts', () => {
     const firing = await ask('list')
     expect([firing.code, firing.err]).toEqual([0, ''])
     expect(firing.out).toMatch(/^ID +SEVERITY +STATE/)
-    expect(firing.out).toContain('inhibited by 11')
+    expect(firing.out).toContain('inhibited by alert 11')
     expect(firing.out).not.toContain('ProxmoxBackupFailed')
     expect((await ask('list', '--all')).out).toContain('ProxmoxBackupFailed')
     expect((await ask('list', '--limit', '1')).out).not.toContain('HostDown')
@@ -138,7 +138,7 @@ describe('alerts', () => {
     expect(legsAnswer.parse(await json('test')).ok).toBe(true)
     expect(await ask('test', '--channel', 'pager')).toMatchObject({
       code: 1,
-      err: 'No channel called pager is configured; there are phone, chat, console.\n',
+      err: 'No channel called pager is configured. Configured channels: phone, chat, console.\n',
     })
   })
 

@@ -40,7 +40,7 @@ describe('cluster', () => {
   it('cluster lists the known clusters for an unknown name, or reports that there are none', async () => {
     expect(await command(['cluster', 'cellar'])).toMatchObject({
       code: 64,
-      err: 'No Proxmox cluster called cellar is configured. There is home.\n',
+      err: 'No Proxmox cluster called cellar is configured. Configured clusters: home.\n',
     })
     served.daemon.watched = []
     const none = await command(['cluster'])

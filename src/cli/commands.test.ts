@@ -31,7 +31,7 @@ describe('commands that read', () => {
   it('status prints a table, or JSON with --json', async () => {
     const { code, out, err } = await ask('status')
     expect([code, err]).toEqual([0, ''])
-    expect(out).toContain('Power cycle of pve2 by recovery')
+    expect(out).toContain('Power cycle of pve2 for automatic recovery')
     expect(out).not.toContain('\u001b')
     const json = await ask('status', '--json')
     expect(status.parse(JSON.parse(json.out)).operations[0]?.id).toBe('plan-9')

@@ -73,7 +73,7 @@ describe('node-watchdog', () => {
     await expect(steps(out)).toMatchFileSnapshot(golden('node-watchdog-disarm'))
     expect(ha.armed).toBe('disarmed')
     const status = await command('node-watchdog', 'status', 'pve1')
-    expect(status.out).toMatch(/requested +disarmed, armed again in 29d\d+h, by cli:anna, done\./)
+    expect(status.out).toMatch(/requested +disarmed, armed again in 29 d \d+ h, requested by cli:anna, done\./)
     const armed = await command('node-watchdog', 'arm', 'pve1')
     expect(armed).toMatchObject({ code: 0, err: '' })
     expect(steps(armed.out)).toContain('pve1: HA in cluster home is armed again.')

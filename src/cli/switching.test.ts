@@ -56,7 +56,7 @@ describe('switching outlets manually', () => {
     )
     expect(err).toContain('Outlet strip/1 (pve2) is on, 61.0 W.')
     expect(err).toContain('pve2 is responding: everything that runs on it will lose power.')
-    expect(err).toContain('held off for 5m0s, and turned on')
+    expect(err).toContain('kept off for 5 min once that is verified, and turned on')
     expect(daemon.orders).toEqual([
       {
         by: 'cli:anna',
@@ -109,7 +109,7 @@ describe('switching outlets manually', () => {
     const sentence =
       'Outlet strip/1 is called “pve3 server” on the device but is configured for pve2; outlets count from 0.'
     const status = await start('status').ended
-    expect(status.out).toContain(`outlet-name-mismatch: ${sentence}`)
+    expect(status.out).toContain(sentence)
     const { code, err } = await start('outlets', 'on', 'pve2', '--yes').ended
     expect([code, daemon.orders.length]).toEqual([0, 1])
     expect(err).toContain(`WARNING: ${sentence} Check the cabling first.`)

@@ -43,7 +43,7 @@ test('updates plan lists each host and guest, and fails if anything blocks the u
   expect(JSON.parse((await updates('plan', '--json')).text)).toEqual(daemon.night.plan())
   daemon.night.alerts = ['Disk\u001b[2JFull']
   const against = await updates('plan', '--only', 'pve3', '--packages')
-  expect(against).toEqual(says('no', /^1 thing speaks against.*Disk.* -> /s))
+  expect(against).toEqual(says('no', /^1 problem blocks.*Disk.* -> /s))
   expect(against.text).not.toContain('\u001b')
 })
 
@@ -73,17 +73,17 @@ test('updates run follows until the update stops, and resume until it ends', asy
 test('status, metrics and history show host, step and time, and never count an interrupted host as done', async () => {
   const { daemon, served, updates } = await open(new UpdatingDaemon({ updates: { windows: ['saturday 02:00-05:00'] } }))
   daemon.opensInMs = 7_200_000
-  expect(await updates('status')).toEqual(says('ok', /No update has run yet.*saturday 02:00-05:00.*opens in 2h\./s))
+  expect(await updates('status')).toEqual(says('ok', /No update has run yet.*saturday 02:00-05:00.*opens in 2 h\./s))
   await updates('run', '--yes', '--now', '--no-wait')
   daemon.night.installs('pve2')
-  expect(await updates()).toEqual(says('ok', /1 of 3 hosts done, about \d+m left.*pve2 +upgrading +\d.*pve3 +pending/s))
+  expect(await updates()).toEqual(says('ok', /1 of 3 hosts done, about \d+ min left.*pve2 +upgrading +\d.*pve3 +pending/s))
   await updates('pause')
   const metrics = await (await fetch(`${served.url}/metrics`)).text()
   expect(metrics).toContain('_update_state{state="paused"} 1')
   expect(metrics).toContain('_update_step_start_timestamp_seconds{host="pve2",step="upgrading"}')
   expect(metrics.match(/(?<=update_last_success_timestamp_seconds){.*}/g)).toEqual(['{host="pve1"}'])
   expect(metrics).toContain('_patching_guests{state="updated"} 1')
-  expect(await updates('abort', '--force')).toEqual(says('usage', /undo nothing/))
+  expect(await updates('abort', '--force')).toEqual(says('usage', /without cleaning up/))
   expect(await updates('abort', '--force', '--yes')).toEqual(says('ok', /Left for you to undo/))
   expect(await updates()).toEqual(says('ok', /aborted: 1 of 3.*pve2 +incomplete.*pve3 +not updated/s))
   expect(await updates('history')).toEqual(says('ok', /cli:anna +aborted/))

@@ -70,7 +70,7 @@ test('ups postpone reports the actual delay, and ups status and ups plan show th
       /^Stage secondaries will begin in 23 min.*, 20 min later than planned. The battery would allow/,
     ),
   })
-  expect((await command('ups', 'status')).out).toMatch(/secondaries: postponed to [\d:]+, in 23m\ds/)
+  expect((await command('ups', 'status')).out).toMatch(/secondaries: postponed to [\d:]+, in 23 min(?! \d\d)/)
   expect((await command('ups', 'plan')).out).toMatch(/^ +23:\d\d {2}Stage secondaries begins/m)
   expect((await command('ups', 'postpone', '5h')).out).toContain('The battery does not allow the full 5 h.')
   expect(await command('ups', 'postpone', '1m')).toMatchObject({

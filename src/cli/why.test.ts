@@ -80,7 +80,7 @@ describe('why NODE', () => {
   it('why prints its verdict, and exits with 0 if the cause is known and 1 if not', async () => {
     const newest = await why('pve2')
     expect([newest.code, newest.err]).toEqual([0, ''])
-    expect(newest.out).toContain('quorum-loss-fence, certain; down for 3m0s')
+    expect(newest.out).toContain('quorum-loss-fence, certain; down for 3 min')
     expect(newest.out).not.toContain('\u001b')
     expect(await why('home/pve2', '--boot', '-2')).toMatchObject({ code: 1, out: expect.stringContaining('Could be') })
     expect(daemon.asked.at(-1)?.[0]).toBe('home/pve2')

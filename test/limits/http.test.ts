@@ -123,6 +123,6 @@ test('unknown fields that are too long are replaced by a note, and the alert is 
   await post('alertmanager', JSON.stringify({ alerts: [{ labels: { alertname: 'X' }, dump: 'x'.repeat(16_384) }] }))
   expect(alerting.alerts).toMatchObject([{ labels: { alertname: 'X' } }])
   const kept = JSON.stringify(alerting.alerts[0]?.extra)
-  expect(kept).toMatch(/"watchdog_cut":"[^"]*left out: there is room for 16,384"/)
+  expect(kept).toMatch(/"watchdog_cut":"[^"]*left out: the limit is 16,384"/)
   expect(kept).not.toContain('dump')
 })

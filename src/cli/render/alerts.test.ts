@@ -86,8 +86,8 @@ describe('rendering of alerts', () => {
       ],
       canvas,
     )
-    expect(table[1]).toContain('within 4m0s; in the digest; as plain text')
-    expect(table[2]).toMatch(/merged +5m0s +1$/)
+    expect(table[1]).toContain('within 4 min; in the digest; as plain text')
+    expect(table[2]).toMatch(/merged +5 min +1$/)
     expect(table[3]).toContain('rejected: it answered 400')
   })
 
@@ -136,8 +136,8 @@ describe('rendering of alerts', () => {
       const { failingSinceMs: _, ...channel } = { failingSinceMs: 0, ...status.channels[0], channel: 'am', servers }
       return alertsBrief(briefOf({ ...status, channels: [{ ...channel, ...own } as never] }, NOON), paint)
     })
-    expect(briefs[0]).toContain('b:9093 of am has been unreachable for 5m0s')
-    expect(briefs[1]).toContain('channel am has been failing for 1h0m')
+    expect(briefs[0]).toContain('b:9093 of am has been unreachable for 5 min')
+    expect(briefs[1]).toContain('channel am has been failing for 1 h')
     expect(briefs[1]).not.toContain('b:9093')
   })
 

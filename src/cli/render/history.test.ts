@@ -53,7 +53,7 @@ function history(over: Partial<History> = {}): History {
 
 const network = () =>
   history({
-    ...{ metric: 'net', target: 'qemu/100', title: 'guest 100 (web1) on pve1' },
+    ...{ metric: 'net', target: 'qemu/100', title: 'guest web1 (100) on pve1' },
     lines: [
       line('in', 'bytes-per-second', (index) => 300_000 * (1 + Math.sin(index / 5))),
       line('out', 'bytes-per-second', (index) => (index < 20 ? null : 2_000_000)),

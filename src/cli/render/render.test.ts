@@ -164,8 +164,8 @@ describe('rendering of status and explain', () => {
     const record = { host: 'pve1', cycleTimes: [], provenOutlets: ['strip/0'] }
     const explained = (hosts: typeof state.hosts) =>
       renderExplanation(hostReportOf(daemonWith({ ...state, hosts }), 'pve1')!, bare)
-    expect(explained({})).toContain('not proved to feed pve1')
-    expect(explained({ pve1: record })).not.toContain('not proved')
+    expect(explained({})).toContain('not verified to power pve1')
+    expect(explained({ pve1: record })).not.toContain('not verified')
   })
 
   it('explain lists the guards of a healthy host only on request', () => {
@@ -207,7 +207,7 @@ describe('rendering of status and explain', () => {
 
   it('status shows DRY RUN for a configured or forced dry run', () => {
     expect(statusText(trouble())).toMatch(
-      /\nDRY RUN: .* Set mode: act in \/etc\/proxmox-watchdog\/watchdog.yaml to act\./,
+      /\nDRY RUN: .* To enable them, set mode: act in \/etc\/proxmox-watchdog\/watchdog.yaml\./,
     )
     const forced = calm({ meta: { meta: { key: 'meta', epoch: 1, nextId: 1, forcedDryRun: 'The state was lost.' } } })
     expect(statusText(forced)).toMatch(/\nDRY RUN: .* The state was lost\. `resume` ends this\./)
