@@ -24,7 +24,7 @@ paths:
       tags: [ status ]
       operationId: status
       description: |-
-        Everything at a glance.
+        The overall status of the watchdog, its hosts and its power devices.
 
         These fields also appear under their former names: `operations` as `plans`, `requests` as `claims`, `events[].operation` as `intent`, `brokenProbes` as `brokenChannels`, `hosts[].probes` as `channels`, `references[].probes` as `channels`, `health.proved.healthy` as `well`.
       responses:
@@ -38,12 +38,12 @@ paths:
                   version: { type: string }
                   at: { type: string, format: date-time, description: "a point in time, UTC" }
                   started: { $ref: "#/components/schemas/Past" }
-                  configuration: { type: string, description: "the file, or `environment`" }
+                  configuration: { type: string, description: "the path of the configuration file, or `environment`" }
                   mode:
                     type: string
                     enum: [ dry-run, act ]
-                    description: what is in force
-                  dryRunForced: { description: why it does not act although it is configured to, type: string }
+                    description: the mode in effect
+                  dryRunForced: { description: why dry-run is in effect although the configured mode is `act`, type: string }
                   round:
                     type: object
                     properties:
@@ -53,10 +53,10 @@ paths:
                     required: [ number, intervalMs ]
                   health: { $ref: "#/components/schemas/Health" }
                   pair:
-                    description: who leads, and how the instances are; missing on one that runs alone
+                    description: the leader and the state of each instance; missing if this instance runs alone
                     type: object
                     properties:
-                      name: { type: string, description: this instance }
+                      name: { type: string, description: the name of this instance }
                       role:
                         type: string
                         enum: [ leader, follower, detached ]
@@ -79,20 +79,20 @@ paths:
                               enum: [ leader, follower, detached, observer, not-responding, unknown ]
                             version: { type: string }
                             url: { type: string }
-                            heard: { description: when it was last seen in etcd, $ref: "#/components/schemas/Past" }
-                            hostsUp: { description: how many hosts it sees up; missing without a fresh report, type: integer }
+                            heard: { description: when the instance was last seen in etcd, $ref: "#/components/schemas/Past" }
+                            hostsUp: { description: the number of hosts that the instance sees as up; missing without a recent report, type: integer }
                             problems:
                               type: array
                               items: { type: string }
                             differences:
                               type: array
                               items: { type: string }
-                              description: where its configuration differs from that of this instance
+                              description: the settings in which its configuration differs from this instance’s
                           required: [ name, role, version, heard, problems, differences ]
                     required: [ name, role, instances ]
                   referencesAnswer:
                     type: [ boolean, "null" ]
-                  selfIsolated: { description: since when no reference answers, $ref: "#/components/schemas/Past" }
+                  selfIsolated: { description: when the last reference stopped responding, $ref: "#/components/schemas/Past" }
                   storms:
                     type: array
                     items:
@@ -106,7 +106,7 @@ paths:
                     items: { type: string }
                     description: probes that are broken
                   troubles:
-                    description: what is wrong with hosts, power and clusters, the worst first; empty where nothing is
+                    description: the problems with hosts, power and clusters, most severe first
                     type: array
                     items:
                       type: object
@@ -114,7 +114,7 @@ paths:
                         severity:
                           type: string
                           enum: [ critical, warning ]
-                        sentence: { type: string, description: what is wrong first }
+                        sentence: { type: string, description: a message that starts with the problem }
                       required: [ severity, sentence ]
                   hosts:
                     type: array
@@ -128,7 +128,7 @@ paths:
                   otherOutlets:
                     type: array
                     items: { $ref: "#/components/schemas/Outlet" }
-                    description: outlets that feed no host
+                    description: outlets that power no host
                   operations:
                     type: array
                     items: { $ref: "#/components/schemas/PowerOperation" }
@@ -140,7 +140,7 @@ paths:
                   events:
                     type: array
                     items: { $ref: "#/components/schemas/Event" }
-                    description: the last few, oldest first
+                    description: the most recent events, oldest first
                 required: [ version, at, started, configuration, mode, round, health, referencesAnswer, storms, brokenProbes, hosts, references, devices, otherOutlets, operations, requests, events ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/hosts/{host}:
@@ -165,7 +165,7 @@ paths:
                 type: object
                 properties:
                   host: { $ref: "#/components/schemas/Host" }
-                  sentence: { description: where it stands, type: string }
+                  sentence: { description: a summary of the host’s state, type: string }
                   guards:
                     type: array
                     items:
@@ -175,7 +175,7 @@ paths:
                         sentence: { type: string }
                         holds: { type: boolean }
                       required: [ code, sentence, holds ]
-                    description: every guard that applies, holding or not
+                    description: every guard that applies, whether or not it blocks a power cycle
                   operations:
                     type: array
                     items: { $ref: "#/components/schemas/PowerOperation" }
@@ -189,24 +189,24 @@ paths:
       tags: [ events ]
       operationId: events
       description: |-
-        The history of what happened.
+        The event history.
 
         These fields also appear under their former names: `events[].operation` as `intent`.
       parameters:
         - name: host
           in: query
           required: false
-          description: only of this host
+          description: return only events for this host
           schema: { type: string, maxLength: 255 }
         - name: code
           in: query
           required: false
-          description: only with this code
+          description: return only events with this code
           schema: { type: string, maxLength: 64 }
         - name: operation
           in: query
           required: false
-          description: only of this power operation
+          description: return only events for this power operation
           schema: { type: string, maxLength: 64 }
         - name: intent
           in: query
@@ -216,17 +216,17 @@ paths:
         - name: since
           in: query
           required: false
-          description: only from then on
+          description: return only events from this time on
           schema: { type: string, format: date-time }
         - name: after
           in: query
           required: false
-          description: "only with a greater id: the first after it"
+          description: return only events with a greater ID
           schema: { type: integer, minimum: 0 }
         - name: limit
           in: query
           required: false
-          description: "at most this many: the newest, or with `after` the first"
+          description: the maximum number of events; the newest are returned, or the oldest if `after` is set
           schema: { default: 100, type: integer, minimum: 1, maximum: 1000 }
       responses:
         "200":
@@ -283,7 +283,7 @@ paths:
       tags: [ events ]
       operationId: stream
       description: |-
-        Events as they happen, as server-sent events: `id` is the event’s id, `data` one event. With `after` those stored since come first, so that nothing is missed over a reconnect.
+        Events as they happen, as server-sent events: `id` is the event’s id, `data` one event. With `after`, stored events are sent first, so that none is missed after a reconnect.
 
         Socket only.
 
@@ -292,17 +292,17 @@ paths:
         - name: host
           in: query
           required: false
-          description: only of this host
+          description: return only events for this host
           schema: { type: string, maxLength: 255 }
         - name: code
           in: query
           required: false
-          description: only with this code
+          description: return only events with this code
           schema: { type: string, maxLength: 64 }
         - name: operation
           in: query
           required: false
-          description: only of this power operation
+          description: return only events for this power operation
           schema: { type: string, maxLength: 64 }
         - name: intent
           in: query
@@ -312,7 +312,7 @@ paths:
         - name: after
           in: query
           required: false
-          description: "only with a greater id: the first after it"
+          description: return only events with a greater ID
           schema: { type: integer, minimum: 0 }
       responses:
         "200":
@@ -326,7 +326,7 @@ paths:
       tags: [ orders ]
       operationId: orders
       description: |-
-        Orders something: switch, pause, resume, maintenance, clear a lockout, accept a replaced device, postpone a power failure stage.
+        Submits an order to switch power, pause, resume, start or end maintenance, clear a lockout, accept a replaced device, or postpone a power failure stage.
 
         On the port: operators only.
 
@@ -348,11 +348,11 @@ paths:
                       type: string
                       enum: [ on, off, cycle ]
                     reason: { type: string, minLength: 1, maxLength: 500, pattern: "^\\P{Cc}*$" }
-                    protected: { default: false, description: switch it even though the outlet is protected, type: boolean }
-                    verify: { description: a supervised cycle that proves the mapping, type: boolean }
-                    holdMs: { description: "between OFF and ON, instead of the configured time", type: integer, minimum: 0, maximum: 86400000 }
+                    protected: { default: false, description: switch the outlet even if it is protected, type: boolean }
+                    verify: { description: run a supervised cycle that verifies the outlet mapping, type: boolean }
+                    holdMs: { description: the time between OFF and ON; overrides the configured time, type: integer, minimum: 0, maximum: 86400000 }
                     untilMs:
-                      description: "for `off`, and needed there: how long it stays off, or `release`"
+                      description: "required for `off`: how long the outlet stays off, or `release` for no limit"
                       anyOf:
                         - { type: integer, minimum: 1000, maximum: 31622400000 }
                         - { type: string, const: release }
@@ -422,7 +422,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries it out, if it has started", type: string }
+                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused, and `ok` is false.
@@ -434,7 +434,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  operation: { description: "the ID of the power operation that carries it out, if it has started", type: string }
+                  operation: { description: "the ID of the power operation that carries out the order, if it has started", type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/reload:
@@ -442,7 +442,7 @@ paths:
       tags: [ reload ]
       operationId: reload
       description: |-
-        Reads the configuration again. A refused one leaves the old in force.
+        Reloads the configuration. If the new one is invalid, the old one stays in effect.
 
         On the port: operators only.
       security:
@@ -484,7 +484,7 @@ paths:
             schema:
               type: object
               properties:
-                file: { type: string, maxLength: 4096, format: starts_with, pattern: ^\/.*, description: must not exist yet }
+                file: { type: string, maxLength: 4096, format: starts_with, pattern: ^\/.*, description: "the path of the backup file, which must not exist yet" }
               required: [ file ]
               additionalProperties: false
       responses:
@@ -503,7 +503,7 @@ paths:
       tags: [ export ]
       operationId: export
       description: |-
-        The situation as a file for `plan`.
+        Exports the current situation as a file for `plan`.
 
         Socket only.
       responses:
@@ -511,7 +511,7 @@ paths:
           description: Success.
           content:
             application/json:
-              schema: { description: the situation as `plan FILE` reads it; holds no secret }
+              schema: { description: the situation in the format that `plan FILE` reads; it contains no secrets }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/openapi.json:
     get:
@@ -537,19 +537,19 @@ paths:
         - name: status
           in: query
           required: false
-          description: only these
+          description: return only alerts with this status
           schema:
             type: string
             enum: [ firing, resolved, notice ]
         - name: before
           in: query
           required: false
-          description: "only with a smaller number: the next page"
+          description: return only entries with a smaller ID, to get the next page
           schema: { type: integer, minimum: 1 }
         - name: limit
           in: query
           required: false
-          description: at most this many
+          description: the maximum number of entries to return
           schema: { default: 100, type: integer, minimum: 1, maximum: 1000 }
       responses:
         "200":
@@ -598,14 +598,14 @@ paths:
                           enum: [ fired, changed, escalated, note, muted, unmuted, acknowledged, sent, failed, resolved ]
                         sentence: { type: string }
                       required: [ at, kind, sentence ]
-                    description: what happened, oldest first
+                    description: the history of the alert, oldest first
                   deliveries:
                     type: array
                     items: { $ref: "#/components/schemas/Delivery" }
-                    description: the messages about it
-                  inhibits: { type: integer, description: how many alerts it inhibits }
+                    description: the notifications for the alert
+                  inhibits: { type: integer, description: the number of alerts that this one inhibits }
                   extra:
-                    description: what else its source sent, as it was
+                    description: additional fields from the source, unchanged
                     type: object
                     propertyNames: { type: string }
                     additionalProperties: {}
@@ -628,13 +628,13 @@ paths:
                     type: object
                     propertyNames: { type: string }
                     additionalProperties: { type: integer }
-                    description: alerts that fire, by severity
-                  inbox: { type: integer, description: what came in and is not dispatched yet }
+                    description: the number of firing alerts, by severity
+                  inbox: { type: integer, description: the number of received items that have not been dispatched yet }
                   channels:
                     type: array
                     items: { $ref: "#/components/schemas/NotificationChannel" }
-                  drill: { description: the last one, $ref: "#/components/schemas/Drill" }
-                  drillWorked: { description: the last one in which every leg worked, $ref: "#/components/schemas/Past" }
+                  drill: { description: the most recent drill, $ref: "#/components/schemas/Drill" }
+                  drillWorked: { description: when the last fully successful drill started, $ref: "#/components/schemas/Past" }
                   drillDue: { $ref: "#/components/schemas/Future" }
                   heartbeatsOut:
                     type: array
@@ -649,7 +649,7 @@ paths:
                       type: object
                       propertyNames: { type: string }
                       additionalProperties: { type: integer }
-                    description: calls of each hook since the process started, by result
+                    description: requests to each hook since the process started, by result
                 required: [ firing, inbox, channels, heartbeatsOut, heartbeatsIn, hooks ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/silences:
@@ -668,7 +668,7 @@ paths:
                   silences:
                     type: array
                     items: { $ref: "#/components/schemas/Silence" }
-                    description: those that have not ended
+                    description: the active silences
                 required: [ silences ]
         default: { $ref: "#/components/responses/Error" }
     post:
@@ -694,7 +694,7 @@ paths:
                   type: array
                   items: { type: string, minLength: 1, maxLength: 1024, pattern: "^\\P{Cc}*$" }
                   description: 'as in Alertmanager: `host=pve2`, `alertname!=X`, `host=~"pve.*"`, `!~`'
-                forMs: { type: integer, minimum: 1000, maximum: 31622400000, description: "how long, in milliseconds; it ends by itself" }
+                forMs: { type: integer, minimum: 1000, maximum: 31622400000, description: the duration of the silence in milliseconds }
                 comment: { default: "", type: string, maxLength: 500, pattern: "^\\P{Cc}*$" }
               required: [ by, matchers, forMs ]
               additionalProperties: false
@@ -709,7 +709,7 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  id: { description: of the new silence, type: integer }
+                  id: { description: the ID of the new silence, type: integer }
                 required: [ ok, code, sentence ]
         "409":
           description: The request was refused, and `ok` is false.
@@ -721,41 +721,41 @@ paths:
                   ok: { type: boolean }
                   code: { type: string }
                   sentence: { type: string }
-                  id: { description: of the new silence, type: integer }
+                  id: { description: the ID of the new silence, type: integer }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/deliveries:
     get:
       tags: [ deliveries ]
       operationId: deliveries
-      description: Messages to channels, and what became of them.
+      description: Notifications and their delivery state.
       parameters:
         - name: state
           in: query
           required: false
-          description: "only these: `dead` for the dead letters"
+          description: return only deliveries in this state; `dead` selects the dead letters
           schema:
             type: string
             enum: [ queued, sending, delivered, merged, dropped, dead ]
         - name: channel
           in: query
           required: false
-          description: only of this channel
+          description: return only deliveries to this channel
           schema: { type: string, maxLength: 255 }
         - name: alert
           in: query
           required: false
-          description: only about this alert
+          description: return only deliveries for this alert
           schema: { type: integer, minimum: 1 }
         - name: before
           in: query
           required: false
-          description: "only with a smaller number: the next page"
+          description: return only entries with a smaller ID, to get the next page
           schema: { type: integer, minimum: 1 }
         - name: limit
           in: query
           required: false
-          description: at most this many
+          description: the maximum number of entries to return
           schema: { default: 100, type: integer, minimum: 1, maximum: 1000 }
       responses:
         "200":
@@ -889,12 +889,12 @@ paths:
               properties:
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
                 ids:
-                  description: these dead letters
+                  description: the IDs of the dead letters to replay
                   minItems: 1
                   maxItems: 1000
                   type: array
                   items: { type: integer, minimum: 1 }
-                channel: { description: "all of this channel. Without either: all that there are", type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
+                channel: { description: "replay all dead letters of this channel; without `ids` or `channel`, all are replayed", type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
               required: [ by ]
               additionalProperties: false
       responses:
@@ -938,7 +938,7 @@ paths:
             schema:
               type: object
               properties:
-                channel: { description: "without it: each of them", type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
+                channel: { description: the channel to test; the default is all channels, type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
               additionalProperties: false
       responses:
         "200":
@@ -948,7 +948,7 @@ paths:
               schema:
                 type: object
                 properties:
-                  ok: { type: boolean, description: every one worked }
+                  ok: { type: boolean, description: whether every channel worked }
                   legs:
                     type: array
                     items: { $ref: "#/components/schemas/DrillLeg" }
@@ -971,7 +971,7 @@ paths:
             schema:
               type: object
               properties:
-                channel: { description: "without it: each of them", type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
+                channel: { description: the channel to test; the default is all channels, type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
               additionalProperties: false
       responses:
         "200":
@@ -984,7 +984,7 @@ paths:
     get:
       tags: [ clusters ]
       operationId: clusters
-      description: "Each Proxmox cluster: nodes, quorum and its margin, HA, storages, who disagrees, and what could not be read."
+      description: Each Proxmox cluster with its nodes, quorum margin, HA, storages, disagreements between nodes, and read errors.
       responses:
         "200":
           description: Success.
@@ -1017,7 +1017,7 @@ paths:
                 type: object
                 properties:
                   cluster: { type: string }
-                  trusted: { type: boolean, description: based on a fresh view with quorum; otherwise this is the last known state }
+                  trusted: { type: boolean, description: true if the data is recent and from a node with quorum; otherwise it is the last known state }
                   guests:
                     type: array
                     items: { $ref: "#/components/schemas/Guest" }
@@ -1032,12 +1032,12 @@ paths:
         - name: cluster
           in: query
           required: false
-          description: needed where there are several
+          description: required if there are several clusters
           schema: { type: string, minLength: 1, maxLength: 253 }
         - name: target
           in: query
           required: false
-          description: a node, a guest by number, id or name, or `storage/NODE/NAME`; without it the whole cluster
+          description: a node, a guest (by number, ID or name) or `storage/NODE/NAME`; the default is the whole cluster
           schema: { type: string, minLength: 1, maxLength: 253 }
         - name: metric
           in: query
@@ -1048,12 +1048,12 @@ paths:
         - name: from
           in: query
           required: false
-          description: an hour before `to` without it
+          description: the start of the range; the default is one hour before `to`
           schema: { type: string, format: date-time }
         - name: to
           in: query
           required: false
-          description: now without it
+          description: the end of the range; the default is now
           schema: { type: string, format: date-time }
         - name: cf
           in: query
@@ -1073,7 +1073,7 @@ paths:
                 properties:
                   cluster: { type: string }
                   target: { type: string, description: "`node/pve1`, `qemu/100`, `storage/pve1/local`, or `cluster`" }
-                  title: { type: string, description: for people }
+                  title: { type: string, description: the display name of the target }
                   metric:
                     type: string
                     enum: [ cpu, mem, disk, net, load ]
@@ -1085,19 +1085,19 @@ paths:
                   timeframe:
                     type: string
                     enum: [ hour, day, week, month, year ]
-                    description: of the round-robin data of Proxmox
+                    description: the timeframe of the Proxmox round-robin data
                   resolutionS:
-                    description: seconds from one point to the next; null where there are not two
+                    description: the seconds between points; null if there are fewer than two
                     type: [ number, "null" ]
-                  reaches: { type: boolean, description: "false: it begins before what is kept or was recorded" }
-                  firstDataS: { description: the first point that has a value, type: number }
+                  reaches: { type: boolean, description: false if the range starts before the oldest available data }
+                  firstDataS: { description: the time of the first point that has a value, type: number }
                   lines:
                     type: array
                     items: { $ref: "#/components/schemas/HistoryLine" }
                   missing:
                     type: array
                     items: { type: string }
-                    description: a sentence for each node whose data could not be fetched, or is not there
+                    description: a message for each node that has no data or could not be queried
                 required: [ cluster, target, title, metric, cf, from, to, timeframe, resolutionS, reaches, lines, missing ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/nodes/{node}/reboots:
@@ -1105,7 +1105,7 @@ paths:
       tags: [ nodes ]
       operationId: reboots
       description: |-
-        Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or the host that it is. Looks into the newest reboot where nobody has, which may take some seconds.
+        Why a Proxmox node rebooted. `:node` is its name, `CLUSTER/NODE` (with %2F), or its configured host name. If the newest reboot has not been analysed yet, that happens now and may take a few seconds.
 
         On the port: with a login, or from this machine.
       parameters:
@@ -1116,7 +1116,7 @@ paths:
         - name: boot
           in: query
           required: false
-          description: "only this one: -1 is the newest"
+          description: return only this reboot; -1 is the newest
           schema: { type: integer, minimum: -50, maximum: -1 }
       responses:
         "200":
@@ -1128,7 +1128,7 @@ paths:
                 properties:
                   cluster: { type: string }
                   node: { type: string }
-                  host: { description: the host of the configuration that it is, type: string }
+                  host: { description: the name of the node’s host in the configuration, type: string }
                   reboots:
                     type: array
                     items: { $ref: "#/components/schemas/Reboot" }
@@ -1140,7 +1140,7 @@ paths:
       tags: [ audit ]
       operationId: audit
       description: |-
-        What would reset a node, what the next loss costs, and what alerting depends on. Takes a few seconds.
+        Checks what could reset a node, what the next failure would cost, and what alerting depends on. Takes a few seconds.
 
         On the port: with a login, or from this machine.
       responses:
@@ -1154,7 +1154,7 @@ paths:
                   findings:
                     type: array
                     items: { $ref: "#/components/schemas/AuditFinding" }
-                    description: the worst first
+                    description: most severe first
                 required: [ findings ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/nodes/{node}/watchdog:
@@ -1175,7 +1175,7 @@ paths:
         - name: cluster
           in: query
           required: false
-          description: where several clusters have a node of this name
+          description: required if several clusters have a node with this name
           schema: { type: string, minLength: 1 }
       responses:
         "200":
@@ -1186,7 +1186,7 @@ paths:
                 type: object
                 properties:
                   request:
-                    description: what is wanted of it; missing where nothing is
+                    description: the current request to arm or disarm, if there is one
                     type: object
                     properties:
                       goal:
@@ -1196,11 +1196,11 @@ paths:
                       by: { type: string }
                       reason: { type: string }
                       since: { $ref: "#/components/schemas/Past" }
-                      rearm: { description: when it is armed again whatever happens, $ref: "#/components/schemas/Future" }
+                      rearm: { description: when the watchdog is re-armed automatically, $ref: "#/components/schemas/Future" }
                       settled: { type: boolean }
                       note: { type: string }
                     required: [ goal, forGood, by, since, settled, note ]
-                  working: { type: boolean, description: still in progress }
+                  working: { type: boolean, description: whether the request is still in progress }
                   steps:
                     type: array
                     items:
@@ -1213,7 +1213,7 @@ paths:
                     description: oldest first
                   cluster: { type: string }
                   node: { type: string }
-                  armed: { type: string, description: "HA of the whole cluster: armed, standby, disarming, disarmed, unknown" }
+                  armed: { type: string, description: "the HA state of the whole cluster: armed, standby, disarming, disarmed or unknown" }
                   online: { type: boolean }
                   lrm:
                     type: object
@@ -1222,7 +1222,7 @@ paths:
                       watchdog: { type: string }
                     required: [ state, watchdog ]
                   journal:
-                    description: from its journal since it booted
+                    description: facts from the node’s journal since it booted
                     type: object
                     properties:
                       mux:
@@ -1241,11 +1241,11 @@ paths:
                         description: PIDs that connected; disconnects are not logged
                     required: [ mux, lrm, crm, clients ]
                   inside:
-                    description: as SSH sees it
+                    description: facts read from the node over SSH
                     type: object
                     properties:
                       root: { type: boolean }
-                      marker: { type: boolean, description: clients of watchdog-mux are connected }
+                      marker: { type: boolean, description: whether any client is connected to watchdog-mux }
                       deviceNode: { type: boolean }
                       holders:
                         type: array
@@ -1284,7 +1284,7 @@ paths:
                   trouble:
                     type: array
                     items: { type: string }
-                    description: what could not be looked at, and why
+                    description: the checks that could not be made, with the reasons
                   findings:
                     type: array
                     items: { $ref: "#/components/schemas/AuditFinding" }
@@ -1295,7 +1295,7 @@ paths:
       tags: [ nodes ]
       operationId: nodeWatchdogWork
       description: |-
-        What is being done about the watchdog of one node, step by step. The node is not contacted.
+        The progress of arming or disarming a node’s watchdog. The node is not contacted.
 
         On the port: with a login, or from this machine.
 
@@ -1308,7 +1308,7 @@ paths:
         - name: cluster
           in: query
           required: false
-          description: where several clusters have a node of this name
+          description: required if several clusters have a node with this name
           schema: { type: string, minLength: 1 }
       responses:
         "200":
@@ -1319,7 +1319,7 @@ paths:
                 type: object
                 properties:
                   request:
-                    description: what is wanted of it; missing where nothing is
+                    description: the current request to arm or disarm, if there is one
                     type: object
                     properties:
                       goal:
@@ -1329,11 +1329,11 @@ paths:
                       by: { type: string }
                       reason: { type: string }
                       since: { $ref: "#/components/schemas/Past" }
-                      rearm: { description: when it is armed again whatever happens, $ref: "#/components/schemas/Future" }
+                      rearm: { description: when the watchdog is re-armed automatically, $ref: "#/components/schemas/Future" }
                       settled: { type: boolean }
                       note: { type: string }
                     required: [ goal, forGood, by, since, settled, note ]
-                  working: { type: boolean, description: still in progress }
+                  working: { type: boolean, description: whether the request is still in progress }
                   steps:
                     type: array
                     items:
@@ -1351,7 +1351,7 @@ paths:
       tags: [ nodes ]
       operationId: disarmNodeWatchdog
       description: |-
-        Disarms HA of its cluster for a time, or the node permanently. Answers once that has started or is refused.
+        Disarms HA in the node’s cluster temporarily, or the node’s watchdog permanently. Responds once that has started or was refused.
 
         On the port: operators only.
       security:
@@ -1368,13 +1368,13 @@ paths:
             schema:
               type: object
               properties:
-                cluster: { description: where several clusters have a node of this name, type: string, minLength: 1 }
+                cluster: { description: required if several clusters have a node with this name, type: string, minLength: 1 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 reason: { type: string, maxLength: 500 }
-                forMs: { description: "armed again after this, even after a crash; without it permanently", type: number, minimum: 60000, maximum: 2592000000 }
+                forMs: { description: "re-arm after this time, even after a crash; if omitted, the watchdog stays disarmed", type: number, minimum: 60000, maximum: 2592000000 }
                 mode:
                   default: freeze
-                  description: what becomes of the services of HA meanwhile
+                  description: how HA treats its services while it is disarmed
                   type: string
                   enum: [ freeze, ignore ]
                 acceptsQuorumLoss: { default: false, type: boolean }
@@ -1389,7 +1389,7 @@ paths:
                 type: object
                 properties:
                   ok: { type: boolean }
-                  code: { type: string, description: "stable: docs/audit.md" }
+                  code: { type: string, description: "a stable code, listed in docs/audit.md" }
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
@@ -1400,7 +1400,7 @@ paths:
                 type: object
                 properties:
                   ok: { type: boolean }
-                  code: { type: string, description: "stable: docs/audit.md" }
+                  code: { type: string, description: "a stable code, listed in docs/audit.md" }
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
@@ -1409,7 +1409,7 @@ paths:
       tags: [ nodes ]
       operationId: armNodeWatchdog
       description: |-
-        Arms it again. Answers once that has started.
+        Re-arms the watchdog of a node. Responds once that has started.
 
         On the port: operators only.
       security:
@@ -1426,7 +1426,7 @@ paths:
             schema:
               type: object
               properties:
-                cluster: { description: where several clusters have a node of this name, type: string, minLength: 1 }
+                cluster: { description: required if several clusters have a node with this name, type: string, minLength: 1 }
                 by: { type: string, minLength: 1, maxLength: 200 }
               required: [ by ]
               additionalProperties: false
@@ -1439,7 +1439,7 @@ paths:
                 type: object
                 properties:
                   ok: { type: boolean }
-                  code: { type: string, description: "stable: docs/audit.md" }
+                  code: { type: string, description: "a stable code, listed in docs/audit.md" }
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         "409":
@@ -1450,7 +1450,7 @@ paths:
                 type: object
                 properties:
                   ok: { type: boolean }
-                  code: { type: string, description: "stable: docs/audit.md" }
+                  code: { type: string, description: "a stable code, listed in docs/audit.md" }
                   sentence: { type: string }
                 required: [ ok, code, sentence ]
         default: { $ref: "#/components/responses/Error" }
@@ -1466,12 +1466,12 @@ paths:
         - name: guest
           in: query
           required: true
-          description: its name, its number, or an ID such as qemu/100
+          description: the guest’s name, its number, or an ID such as qemu/100
           schema: { type: string, minLength: 1, maxLength: 200 }
         - name: cluster
           in: query
           required: false
-          description: where several clusters have such a guest
+          description: required if the guest matches in several clusters
           schema: { type: string, minLength: 1, maxLength: 200 }
       responses:
         "200":
@@ -1490,7 +1490,7 @@ paths:
                     enum: [ fed, unfed, unknown, paused, pending, not-running, none ]
                   sentence: { type: string }
                   device:
-                    description: the one in effect
+                    description: the watchdog device that the VM currently has
                     type: object
                     properties:
                       model: { type: string }
@@ -1499,7 +1499,7 @@ paths:
                         enum: [ reset, shutdown, poweroff, pause, debug, none ]
                     required: [ model, action ]
                   pending:
-                    description: what it has after its next start
+                    description: the change that takes effect at the VM’s next start
                     type: object
                     properties:
                       device:
@@ -1531,7 +1531,7 @@ paths:
                             program: { type: string }
                           required: [ timer, program ]
                     required: [ kernel, module, blacklists, feeders ]
-                  trouble: { description: why the inside could not be inspected, type: string }
+                  trouble: { description: why the guest’s operating system could not be inspected, type: string }
                   system:
                     type: string
                     enum: [ debian, ubuntu, alma, windows ]
@@ -1562,14 +1562,14 @@ paths:
             schema:
               type: object
               properties:
-                guest: { type: string, minLength: 1, maxLength: 200, description: "its name, its number, or an ID such as qemu/100" }
-                cluster: { description: where several clusters have such a guest, type: string, minLength: 1, maxLength: 200 }
+                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
+                cluster: { description: required if the guest matches in several clusters, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 action:
-                  description: by default the one that it has, or reset
+                  description: the default is the VM’s current action, or `reset`
                   type: string
                   enum: [ reset, shutdown, poweroff, pause, debug, none ]
-                inside: { default: false, description: also make the guest’s systemd feed it, type: boolean }
+                inside: { default: false, description: also configure systemd in the guest to feed the watchdog, type: boolean }
               required: [ guest, by ]
               additionalProperties: false
       responses:
@@ -1589,7 +1589,7 @@ paths:
                     enum: [ fed, unfed, unknown, paused, pending, not-running, none ]
                   sentence: { type: string }
                   device:
-                    description: the one in effect
+                    description: the watchdog device that the VM currently has
                     type: object
                     properties:
                       model: { type: string }
@@ -1598,7 +1598,7 @@ paths:
                         enum: [ reset, shutdown, poweroff, pause, debug, none ]
                     required: [ model, action ]
                   pending:
-                    description: what it has after its next start
+                    description: the change that takes effect at the VM’s next start
                     type: object
                     properties:
                       device:
@@ -1630,7 +1630,7 @@ paths:
                             program: { type: string }
                           required: [ timer, program ]
                     required: [ kernel, module, blacklists, feeders ]
-                  trouble: { description: why the inside could not be inspected, type: string }
+                  trouble: { description: why the guest’s operating system could not be inspected, type: string }
                   system:
                     type: string
                     enum: [ debian, ubuntu, alma, windows ]
@@ -1661,8 +1661,8 @@ paths:
             schema:
               type: object
               properties:
-                guest: { type: string, minLength: 1, maxLength: 200, description: "its name, its number, or an ID such as qemu/100" }
-                cluster: { description: where several clusters have such a guest, type: string, minLength: 1, maxLength: 200 }
+                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
+                cluster: { description: required if the guest matches in several clusters, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
               required: [ guest, by ]
               additionalProperties: false
@@ -1683,7 +1683,7 @@ paths:
                     enum: [ fed, unfed, unknown, paused, pending, not-running, none ]
                   sentence: { type: string }
                   device:
-                    description: the one in effect
+                    description: the watchdog device that the VM currently has
                     type: object
                     properties:
                       model: { type: string }
@@ -1692,7 +1692,7 @@ paths:
                         enum: [ reset, shutdown, poweroff, pause, debug, none ]
                     required: [ model, action ]
                   pending:
-                    description: what it has after its next start
+                    description: the change that takes effect at the VM’s next start
                     type: object
                     properties:
                       device:
@@ -1724,7 +1724,7 @@ paths:
                             program: { type: string }
                           required: [ timer, program ]
                     required: [ kernel, module, blacklists, feeders ]
-                  trouble: { description: why the inside could not be inspected, type: string }
+                  trouble: { description: why the guest’s operating system could not be inspected, type: string }
                   system:
                     type: string
                     enum: [ debian, ubuntu, alma, windows ]
@@ -1743,7 +1743,7 @@ paths:
       tags: [ guest-watchdog ]
       operationId: testGuestWatchdog
       description: |-
-        Crashes the kernel of a VM to test its watchdog. Answers once that has started.
+        Crashes the kernel of a VM to test its watchdog. Responds once the test has started.
 
         On the port: operators only.
       security:
@@ -1755,8 +1755,8 @@ paths:
             schema:
               type: object
               properties:
-                guest: { type: string, minLength: 1, maxLength: 200, description: "its name, its number, or an ID such as qemu/100" }
-                cluster: { description: where several clusters have such a guest, type: string, minLength: 1, maxLength: 200 }
+                guest: { type: string, minLength: 1, maxLength: 200, description: "the guest’s name, its number, or an ID such as qemu/100" }
+                cluster: { description: required if the guest matches in several clusters, type: string, minLength: 1, maxLength: 200 }
                 by: { type: string, minLength: 1, maxLength: 200 }
                 confirm: { type: string, minLength: 1, maxLength: 200, description: the name of the VM }
               required: [ guest, by, confirm ]
@@ -1787,12 +1787,12 @@ paths:
         - name: guest
           in: query
           required: true
-          description: its name, its number, or an ID such as qemu/100
+          description: the guest’s name, its number, or an ID such as qemu/100
           schema: { type: string, minLength: 1, maxLength: 200 }
         - name: cluster
           in: query
           required: false
-          description: where several clusters have such a guest
+          description: required if the guest matches in several clusters
           schema: { type: string, minLength: 1, maxLength: 200 }
       responses:
         "200":
@@ -1812,7 +1812,7 @@ paths:
     get:
       tags: [ updates ]
       operationId: updates
-      description: "Rolling updates of hosts: the schedule, and the live or last run."
+      description: The schedule of rolling host updates, and the active or most recent run.
       responses:
         "200":
           description: Success.
@@ -1822,7 +1822,7 @@ paths:
                 type: object
                 properties:
                   schedule:
-                    description: missing where updates are not configured
+                    description: missing if updates are not configured
                     type: object
                     properties:
                       hosts:
@@ -1834,10 +1834,10 @@ paths:
                         readOnly: true
                         type: array
                         items: { type: string }
-                      opens: { description: missing while a run may begin, $ref: "#/components/schemas/Future" }
+                      opens: { description: when the next window opens; missing while a run may start, $ref: "#/components/schemas/Future" }
                     required: [ hosts, automatic, windows ]
                   run:
-                    description: the live run, or else the last one
+                    description: the active run, or else the most recent one
                     type: object
                     properties:
                       id: { type: string }
@@ -1846,15 +1846,15 @@ paths:
                         type: string
                         enum: [ running, waiting, paused, stopped, aborting, aborted, finished ]
                         description: "`waiting` continues by itself; `paused` (by a person) and `stopped` (by a failure) need `resume`"
-                      code: { description: "why it is waiting, paused or stopped", type: string }
-                      sentence: { type: string, description: "what it is doing, or how it ended" }
+                      code: { description: "why the run is waiting, paused or stopped", type: string }
+                      sentence: { type: string, description: "what the run is doing, or how it ended" }
                       securityOnly: { type: boolean }
                       started: { $ref: "#/components/schemas/Past" }
                       ended: { $ref: "#/components/schemas/Past" }
-                      leftMs: { description: estimated from the hosts that are done, type: number }
+                      leftMs: { description: "the remaining time, estimated from the finished hosts", type: number }
                       leftovers:
                         readOnly: true
-                        description: what a live run has changed and not undone yet
+                        description: the temporary changes that an active run has not undone yet
                         type: array
                         items: { type: string }
                       hosts:
@@ -1867,11 +1867,11 @@ paths:
                               type: string
                               enum: [ pending, checking, entering-maintenance, draining, upgrading, rebooting, booting, starting-guests, leaving-maintenance, returning-guests, observing, finished ]
                             since: { description: when the step began, $ref: "#/components/schemas/Past" }
-                            tookMs: { description: once it is finished, type: number }
+                            tookMs: { description: "how long the update took, once it has finished", type: number }
                             result:
                               type: string
                               enum: [ not-updated, incomplete, updated, up-to-date ]
-                              description: "`incomplete`: it may have been changed, and is not verified"
+                              description: "`incomplete` means that the host may have been changed and was not verified"
                             packages: { type: number }
                             rebootReasons:
                               readOnly: true
@@ -1898,7 +1898,7 @@ paths:
                               type: array
                               items: { type: string }
                           required: [ host, step, since, result, rebootReasons, guests, notes ]
-                        description: in their order
+                        description: in the order in which they are updated
                     required: [ id, by, state, sentence, securityOnly, started, leftovers, hosts ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/updates/history:
@@ -1925,15 +1925,15 @@ paths:
                           type: string
                           enum: [ running, waiting, paused, stopped, aborting, aborted, finished ]
                           description: "`waiting` continues by itself; `paused` (by a person) and `stopped` (by a failure) need `resume`"
-                        code: { description: "why it is waiting, paused or stopped", type: string }
-                        sentence: { type: string, description: "what it is doing, or how it ended" }
+                        code: { description: "why the run is waiting, paused or stopped", type: string }
+                        sentence: { type: string, description: "what the run is doing, or how it ended" }
                         securityOnly: { type: boolean }
                         started: { $ref: "#/components/schemas/Past" }
                         ended: { $ref: "#/components/schemas/Past" }
-                        leftMs: { description: estimated from the hosts that are done, type: number }
+                        leftMs: { description: "the remaining time, estimated from the finished hosts", type: number }
                         leftovers:
                           readOnly: true
-                          description: what a live run has changed and not undone yet
+                          description: the temporary changes that an active run has not undone yet
                           type: array
                           items: { type: string }
                         hosts:
@@ -1946,11 +1946,11 @@ paths:
                                 type: string
                                 enum: [ pending, checking, entering-maintenance, draining, upgrading, rebooting, booting, starting-guests, leaving-maintenance, returning-guests, observing, finished ]
                               since: { description: when the step began, $ref: "#/components/schemas/Past" }
-                              tookMs: { description: once it is finished, type: number }
+                              tookMs: { description: "how long the update took, once it has finished", type: number }
                               result:
                                 type: string
                                 enum: [ not-updated, incomplete, updated, up-to-date ]
-                                description: "`incomplete`: it may have been changed, and is not verified"
+                                description: "`incomplete` means that the host may have been changed and was not verified"
                               packages: { type: number }
                               rebootReasons:
                                 readOnly: true
@@ -1977,7 +1977,7 @@ paths:
                                 type: array
                                 items: { type: string }
                             required: [ host, step, since, result, rebootReasons, guests, notes ]
-                          description: in their order
+                          description: in the order in which they are updated
                       required: [ id, by, state, sentence, securityOnly, started, leftovers, hosts ]
                 required: [ runs ]
         default: { $ref: "#/components/responses/Error" }
@@ -1986,7 +1986,7 @@ paths:
       tags: [ updates ]
       operationId: planUpdate
       description: |-
-        What a rolling update would do, and what speaks against it. Runs `apt-get update` on the hosts, which may take minutes.
+        Shows what a rolling update would do, and what would block it. Runs `apt-get update` on the hosts, which may take minutes.
 
         On the port: operators only.
       security:
@@ -2026,7 +2026,7 @@ paths:
                       properties:
                         code: { type: string }
                         sentence: { type: string }
-                        lasting: { description: a run does not wait for it to pass, type: boolean }
+                        lasting: { description: true if a run does not wait for this objection to clear, type: boolean }
                       required: [ code, sentence ]
                   hosts:
                     readOnly: true
@@ -2038,7 +2038,7 @@ paths:
                         canary: { type: boolean }
                         runsWatchdog: { type: boolean }
                         packages:
-                          description: missing where the host could not be checked
+                          description: missing if the host could not be checked
                           readOnly: true
                           type: array
                           items:
@@ -2088,7 +2088,7 @@ paths:
                             properties:
                               code: { type: string }
                               sentence: { type: string }
-                              lasting: { description: a run does not wait for it to pass, type: boolean }
+                              lasting: { description: true if a run does not wait for this objection to clear, type: boolean }
                             required: [ code, sentence ]
                         warnings:
                           readOnly: true
@@ -2256,7 +2256,7 @@ paths:
               type: object
               properties:
                 by: { type: string, pattern: "^[\\w.:@-]{1,64}$" }
-                force: { description: "end at once, and undo nothing", type: boolean }
+                force: { description: end the run immediately without undoing its changes, type: boolean }
               required: [ by ]
               additionalProperties: false
       responses:
@@ -2339,7 +2339,7 @@ paths:
                           type: string
                           enum: [ running, succeeded, failed ]
                         started: { $ref: "#/components/schemas/Past" }
-                        reported: { description: "the last report; of a finished run, its end", $ref: "#/components/schemas/Past" }
+                        reported: { description: "the time of the last report, which is the end time of a finished run", $ref: "#/components/schemas/Past" }
                         sentence: { type: string }
                         guests:
                           type: array
@@ -2350,15 +2350,15 @@ paths:
                               state:
                                 type: string
                                 enum: [ waiting, running, updated, unchanged, failed, rolled-back, unknown, skipped ]
-                              step: { description: "the task that runs, or the one that failed", type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
+                              step: { description: "the running task, or the one that failed", type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                               error: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
-                              packages: { description: how many were due, type: integer, minimum: 0 }
+                              packages: { description: the number of packages to update, type: integer, minimum: 0 }
                               held: { description: packages that apt held back, type: integer, minimum: 0 }
                               reboot:
                                 type: string
                                 enum: [ done, due ]
                               wayBack: { description: how to undo the change, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
-                              skipped: { description: why it cannot be patched, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
+                              skipped: { description: why the guest cannot be patched, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                             required: [ name, state ]
                       required: [ id, state, started, reported, sentence, guests ]
                 required: [ runs ]
@@ -2368,7 +2368,7 @@ paths:
       tags: [ patching ]
       operationId: reportPatching
       description: |-
-        Takes the progress of an Ansible run. The end of a run sends its summary, once.
+        Records the progress of an Ansible run. When the run ends, its summary is sent once.
 
         Socket only.
       requestBody:
@@ -2382,7 +2382,7 @@ paths:
                 playbook: { type: string, minLength: 1, maxLength: 255, pattern: "^\\P{Cc}*$" }
                 guests:
                   default: []
-                  description: those that have changed
+                  description: the guests whose state has changed
                   type: array
                   items:
                     type: object
@@ -2391,15 +2391,15 @@ paths:
                       state:
                         type: string
                         enum: [ waiting, running, updated, unchanged, failed, rolled-back, unknown, skipped ]
-                      step: { description: "the task that runs, or the one that failed", type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
+                      step: { description: "the running task, or the one that failed", type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                       error: { type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
-                      packages: { description: how many were due, type: integer, minimum: 0 }
+                      packages: { description: the number of packages to update, type: integer, minimum: 0 }
                       held: { description: packages that apt held back, type: integer, minimum: 0 }
                       reboot:
                         type: string
                         enum: [ done, due ]
                       wayBack: { description: how to undo the change, type: string, minLength: 1, maxLength: 600, pattern: "^\\P{Cc}*$" }
-                      skipped: { description: why it cannot be patched, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
+                      skipped: { description: why the guest cannot be patched, type: string, minLength: 1, maxLength: 200, pattern: "^\\P{Cc}*$" }
                     required: [ name, state ]
                     additionalProperties: false
                 ended: { type: boolean }
@@ -2433,7 +2433,7 @@ paths:
       tags: [ patching ]
       operationId: restorePoint
       description: |-
-        Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those snapshots (`release`). Answers when the Proxmox task has ended.
+        Takes a snapshot of a guest or finds a verified backup (`protect`), rolls the guest back, or removes those snapshots (`release`). Responds when the Proxmox task has ended.
 
         Socket only.
       requestBody:
@@ -2477,7 +2477,7 @@ paths:
                   sentence: { type: string }
                   snapshot: { type: string }
                   wayBack: { type: string }
-                  rollsBack: { description: it may be rolled back automatically, type: boolean }
+                  rollsBack: { description: whether the guest may be rolled back automatically, type: boolean }
                   runsWatchdog: { type: boolean }
                 required: [ ok, sentence ]
         "409":
@@ -2491,7 +2491,7 @@ paths:
                   sentence: { type: string }
                   snapshot: { type: string }
                   wayBack: { type: string }
-                  rollsBack: { description: it may be rolled back automatically, type: boolean }
+                  rollsBack: { description: whether the guest may be rolled back automatically, type: boolean }
                   runsWatchdog: { type: boolean }
                 required: [ ok, sentence ]
         default: { $ref: "#/components/responses/Error" }
@@ -2521,13 +2521,13 @@ paths:
                         supply:
                           type: string
                           enum: [ mains, battery, unknown ]
-                        since: { description: since when it is that, $ref: "#/components/schemas/Past" }
-                        heard: { type: boolean, description: whether it responded recently }
-                        why: { description: why it is not responding, type: string }
+                        since: { description: when the UPS switched to this supply, $ref: "#/components/schemas/Past" }
+                        heard: { type: boolean, description: whether the UPS responded recently }
+                        why: { description: why the UPS is not responding, type: string }
                         status:
                           type: array
                           items: { type: string }
-                          description: "as NUT reports it: OL, OB, LB ..."
+                          description: the NUT status flags, such as OL, OB and LB
                         chargePercent: { type: number }
                         runtimeMs: { type: number }
                         loadPercent: { type: number }
@@ -2546,7 +2546,7 @@ paths:
                       stage:
                         type: string
                         enum: [ on-battery, returning, over ]
-                        description: of the power failure as a whole
+                        description: the state of the power failure as a whole
                       dryRun: { type: boolean }
                       stages:
                         type: array
@@ -2554,14 +2554,14 @@ paths:
                           type: object
                           properties:
                             name: { type: string }
-                            postponedTo: { description: "when it begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
+                            postponedTo: { description: "when the stage begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
                             begun: { $ref: "#/components/schemas/Past" }
                             why: { type: string }
-                            committed: { type: boolean, description: from here on it is finished whatever mains does }
+                            committed: { type: boolean, description: whether the stage will be completed even if mains returns }
                             finished: { $ref: "#/components/schemas/Past" }
-                            waits: { description: why it waits for the last one, type: string }
+                            waits: { description: why the stage is deferred until the last stage, type: string }
                           required: [ name, committed ]
-                        description: of the shutdown plan
+                        description: the stages of the shutdown plan
                       hosts:
                         type: array
                         items:
@@ -2591,7 +2591,7 @@ paths:
                             ha: { type: string }
                             ceph: { type: string }
                           required: [ cluster, ha, ceph ]
-                      report: { description: once it is over, type: string }
+                      report: { description: "a summary, once the power failure is over", type: string }
                       story:
                         type: array
                         items:
@@ -2612,7 +2612,7 @@ paths:
                         stage:
                           type: string
                           enum: [ on-battery, returning, over ]
-                          description: of the power failure as a whole
+                          description: the state of the power failure as a whole
                         dryRun: { type: boolean }
                         stages:
                           type: array
@@ -2620,14 +2620,14 @@ paths:
                             type: object
                             properties:
                               name: { type: string }
-                              postponedTo: { description: "when it begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
+                              postponedTo: { description: "when the stage begins, if an operator has postponed it", $ref: "#/components/schemas/Future" }
                               begun: { $ref: "#/components/schemas/Past" }
                               why: { type: string }
-                              committed: { type: boolean, description: from here on it is finished whatever mains does }
+                              committed: { type: boolean, description: whether the stage will be completed even if mains returns }
                               finished: { $ref: "#/components/schemas/Past" }
-                              waits: { description: why it waits for the last one, type: string }
+                              waits: { description: why the stage is deferred until the last stage, type: string }
                             required: [ name, committed ]
-                          description: of the shutdown plan
+                          description: the stages of the shutdown plan
                         hosts:
                           type: array
                           items:
@@ -2657,7 +2657,7 @@ paths:
                               ha: { type: string }
                               ceph: { type: string }
                             required: [ cluster, ha, ceph ]
-                        report: { description: once it is over, type: string }
+                        report: { description: "a summary, once the power failure is over", type: string }
                         story:
                           type: array
                           items:
@@ -2667,7 +2667,7 @@ paths:
                               sentence: { type: string }
                             required: [ at, sentence ]
                       required: [ id, started, stage, dryRun, stages, hosts, guests, clusters, story ]
-                    description: those that are over, the newest first
+                    description: past power failures, newest first
                 required: [ configured, units, ended ]
         default: { $ref: "#/components/responses/Error" }
   /api/v1/ups/look:
@@ -2675,7 +2675,7 @@ paths:
       tags: [ ups ]
       operationId: lookAtUps
       description: |-
-        Polls every UPS now, for example after upsmon saw a change. Only the readings count, not the call.
+        Polls every UPS now, for example after upsmon saw a change. Decisions depend only on the readings, not on this request.
 
         On the port: operators only.
       security:
@@ -2696,7 +2696,7 @@ paths:
       tags: [ ups ]
       operationId: rehearseUps
       description: |-
-        Asks each UPS, API, shell and power device whether its part of the plan could be done, and does nothing.
+        Checks that each UPS, API, shell and power device could do its part of the plan, without changing anything.
 
         On the port: operators only.
       security:
@@ -2861,7 +2861,7 @@ paths:
       tags: [ ups ]
       operationId: upsForce
       description: |-
-        Sets FSD at upsd as the primary of a UPS: everybody who watches it shuts down now, mains or not.
+        Sets FSD in upsd as the primary of a UPS. Every system that monitors the UPS shuts down now, even on mains.
 
         On the port: operators only.
       security:
@@ -2905,7 +2905,7 @@ paths:
       tags: [ session ]
       operationId: session
       description: |-
-        Who is calling, what they may do, and the ways to log in. Open to everybody.
+        The caller’s identity and permissions, and the available login methods. It needs no login.
 
         Port only.
       responses:
@@ -2961,9 +2961,9 @@ paths:
       tags: [ hooks ]
       operationId: alertmanagerHook
       description: |-
-        The webhook of an Alertmanager, version 4. Each alert is looked at by itself; unknown fields are kept.
+        Receives Alertmanager webhooks (version 4). Each alert is validated separately, and unknown fields are kept.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.
+        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -2988,9 +2988,9 @@ paths:
       tags: [ hooks ]
       operationId: proxmoxHook
       description: |-
-        The webhook target of Proxmox notifications, with the template of docs/hooks.md.
+        Receives Proxmox notifications that use the template in docs/hooks.md.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.
+        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3015,9 +3015,9 @@ paths:
       tags: [ hooks ]
       operationId: genericHook
       description: |-
-        One alert of a script or a program, in the watchdog’s own format. What does not fit is named in the answer, and the alert is accepted anyway where it has a name.
+        Receives one alert from a script or program, in the watchdog’s own format. The response lists invalid fields, but the alert is still accepted if it has a name.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.
+        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3031,25 +3031,25 @@ paths:
               properties:
                 status:
                   default: notice
-                  description: "`notice` is sent once; `firing` lasts until the same alert comes as `resolved`"
+                  description: a `notice` is sent once; `firing` lasts until the same alert is posted as `resolved`
                   type: string
                   enum: [ firing, resolved, notice ]
-                title: { description: "its name, where `labels` has no `alertname`", type: string, minLength: 1, maxLength: 255 }
+                title: { description: "the name of the alert, unless `labels` has an `alertname`", type: string, minLength: 1, maxLength: 255 }
                 labels:
-                  description: "texts by name: they make it this alert and no other, and route it"
+                  description: string labels that identify the alert and determine its routing
                   type: object
                   propertyNames: { type: string, minLength: 1 }
                   additionalProperties: { type: string }
-                severity: { description: "`info`, `warning`, `critical`, `emergency`, or a usual word for one of them. Default: `warning`", type: string }
-                summary: { description: "one line for people. Default: the title", type: string }
+                severity: { description: "`info`, `warning`, `critical`, `emergency`, or a common synonym. Default: `warning`", type: string }
+                summary: { description: "a one-line summary. Default: the title", type: string }
                 description: { type: string }
                 annotations:
-                  description: further texts, which are kept
+                  description: additional strings that are stored with the alert
                   type: object
                   propertyNames: { type: string, minLength: 1 }
                   additionalProperties: { type: string }
                 runbookUrl: { type: string, maxLength: 2048, format: uri }
-                link: { description: a page about it, type: string, maxLength: 2048, format: uri }
+                link: { description: the URL of a page with more information, type: string, maxLength: 2048, format: uri }
                 startsAt: { description: "Default: now", type: string, format: date-time }
                 endsAt: { description: "only with `resolved`. Default: now", type: string, format: date-time }
               additionalProperties: false
@@ -3065,9 +3065,9 @@ paths:
       tags: [ heartbeats ]
       operationId: heartbeatsHook
       description: |-
-        A sign of life of somebody who is expected under this name. A body is optional, and one that is not understood is a sign of life, too.
+        Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.
+        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3091,11 +3091,11 @@ paths:
                   enum: [ ok, well, ill ]
                 reasons:
                   default: []
-                  description: why it is unhealthy
+                  description: why the sender is unhealthy
                   maxItems: 100
                   type: array
                   items: { type: string, maxLength: 2000 }
-                sender: { description: "who says it, for people", type: string, maxLength: 255 }
+                sender: { description: the display name of the sender, type: string, maxLength: 255 }
       responses:
         "200":
           description: Accepted.
@@ -3113,9 +3113,9 @@ paths:
       tags: [ heartbeats ]
       operationId: heartbeatsHookByGet
       description: |-
-        A sign of life of somebody who is expected under this name. A body is optional, and one that is not understood is a sign of life, too.
+        Receives a heartbeat from the sender with this name. The body is optional, and an invalid body still counts as a heartbeat.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.
+        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3143,9 +3143,9 @@ paths:
       tags: [ relay ]
       operationId: relayHook
       description: |-
-        For the other relay, with the token that both share: where events stand here.
+        Returns the delivery state of events to the other relay. It requires the token that both relays share.
 
-        Port only, and only if the configuration enables it. It never redirects, and 200 means that what it received is on disk. See docs/hooks.md.
+        Port only, and only if the configuration enables it. It never redirects, and 200 means that the payload has been written to disk. See docs/hooks.md.
       security:
         - hookToken: []
         - hookLogin: []
@@ -3161,7 +3161,7 @@ paths:
                   maxItems: 1000
                   type: array
                   items: { type: string, minLength: 1, maxLength: 512 }
-                  description: keys of events
+                  description: the keys of the events to look up
               required: [ keys ]
       responses:
         "200":
@@ -3177,7 +3177,7 @@ paths:
                     additionalProperties:
                       type: string
                       enum: [ delivered, held, unknown ]
-                    description: "by key: whether any channel has it, it waits here, or nothing is known of it"
+                    description: for each key, whether the event was delivered to a channel, is queued here, or is unknown
                 required: [ states ]
         default: { $ref: "#/components/responses/Error" }
   /metrics:
@@ -3322,22 +3322,22 @@ components:
 
         | code | status | meaning |
         |---|---|---|
-        | `bad-request` | 400 | The request does not fit its schema; the sentence says where. |
+        | `bad-request` | 400 | The request is invalid; the message names the field. |
         | `unauthorized` | 401 | The token or the password is missing or wrong. |
-        | `forbidden` | 403 | The login may only read, the CSRF token is wrong, or the call came from another site. |
-        | `not-found` | 404 | There is nothing at this address, or not on this side of the API. |
+        | `forbidden` | 403 | The login is read-only, the CSRF token is wrong, or the request came from another site. |
+        | `not-found` | 404 | The route does not exist, or is not served on this port or socket. |
         | `no-such-host` | 404 | No host of this name is watched. |
         | `no-such-alert` | 404 | There is no alert with this number. |
         | `no-such-cluster` | 404 | No Proxmox cluster of this name is configured. |
         | `no-such-target` | 404 | The cluster has no node, guest or storage of this name. |
-        | `no-such-node` | 404 | No node of this name was seen in a Proxmox cluster, or several were. |
-        | `no-such-boot` | 404 | Fewer reboots of this node are known. |
-        | `method-not-allowed` | 405 | Not with this method; see the Allow header. A backup is accepted only on the socket. |
-        | `too-large` | 413 | The body of the request is too large; the sentence says how large it was and may be. |
-        | `too-many-streams` | 429 | More event streams are open than are allowed. |
+        | `no-such-node` | 404 | The name matches no Proxmox node, or more than one. |
+        | `no-such-boot` | 404 | The requested reboot of this node is not on record. |
+        | `method-not-allowed` | 405 | The method is not allowed; see the Allow header. A backup is accepted only on the socket. |
+        | `too-large` | 413 | The request body is too large; the message gives its size and the limit. |
+        | `too-many-streams` | 429 | Too many event streams are open. |
         | `too-many-logins` | 429 | Too many logins have failed or are waiting; see the Retry-After header. |
-        | `refused` | 409 | The watchdog refused the request; the sentence says why. |
-        | `unavailable` | 503 | What was asked for is not available now; the sentence says why. |
+        | `refused` | 409 | The watchdog refused the request; the message says why. |
+        | `unavailable` | 503 | The resource is currently unavailable; the message says why. |
         | `internal` | 500 | Internal error; the watchdog’s log has the details. |
       content:
         application/json:
@@ -3353,7 +3353,7 @@ components:
           type: string
           enum: [ up, wedged, down, unknown ]
         since: { $ref: "#/components/schemas/Past" }
-        failures: { type: integer, description: rounds in a row without a reply }
+        failures: { type: integer, description: the number of consecutive rounds without a reply }
         failureThreshold: { type: integer }
         lastLife: { $ref: "#/components/schemas/Past" }
         probes:
@@ -3382,10 +3382,10 @@ components:
           properties:
             verified: { $ref: "#/components/schemas/Past" }
             proven:
-              description: outlets that fed it in a verified cycle or a recovery
+              description: the outlets that a verified cycle or a recovery has shown to power the host
               type: array
               items: { type: string }
-            verifying: { description: a supervised cycle waits until then for the host to answer, $ref: "#/components/schemas/Future" }
+            verifying: { description: the deadline for the host to respond in a supervised cycle, $ref: "#/components/schemas/Future" }
             suspect:
               type: object
               properties:
@@ -3393,18 +3393,18 @@ components:
                 sentence: { type: string }
               required: [ since, sentence ]
             doubts:
-              description: what its devices say against its configured outlets
+              description: device readings that contradict the configured outlets
               type: array
               items: { $ref: "#/components/schemas/Refusal" }
         runsHere: { type: boolean }
-        watchedOnly: { type: boolean, description: it has no power device }
+        watchedOnly: { type: boolean, description: true if the host has no power device }
         outlets:
           type: array
           items: { $ref: "#/components/schemas/Outlet" }
         holds:
           type: array
           items: { $ref: "#/components/schemas/Refusal" }
-          description: the guards that hold now
+          description: the guards that currently block a power cycle
         heldSince: { $ref: "#/components/schemas/Past" }
         next:
           description: missing for a healthy host with nothing pending
@@ -3421,12 +3421,12 @@ components:
         proves:
           type: string
           enum: [ kernel, userland, none ]
-          description: what a reply proves to be alive
+          description: the part of the host that a reply proves to be alive
         says:
           type: string
           enum: [ life, silence, probe-broken ]
         detail: { type: string }
-        noSuchName: { description: its address is a name that does not resolve, type: boolean }
+        noSuchName: { description: whether the host’s address is a name that does not resolve, type: boolean }
         asked: { $ref: "#/components/schemas/Past" }
         durationMs: { type: number }
       required: [ name, proves ]
@@ -3440,24 +3440,24 @@ components:
       type: object
       properties:
         device: { type: string }
-        outlet: { type: string, description: "as configured: a number or name for a strip, empty for a BMC" }
-        label: { description: from the configuration, type: string }
-        alias: { description: what the device calls it, type: string }
-        host: { description: the host that it feeds, type: string }
+        outlet: { type: string, description: the configured number or name of the outlet; empty for a BMC }
+        label: { description: the label from the configuration, type: string }
+        alias: { description: the name of the outlet on the device, type: string }
+        host: { description: the host that the outlet powers, type: string }
         cluster: { type: string }
-        level: { description: "among the devices of its host: 0 is the first choice, 1 its fallback", type: integer }
+        level: { description: "the rank among the host’s power devices: 0 is the primary, 1 the fallback", type: integer }
         state:
           type: string
           enum: [ on, off, unknown ]
         watts: { type: number }
-        maxWatts: { description: its configured limit, type: number }
+        maxWatts: { description: the configured power limit, type: number }
         overLimit: { type: boolean }
-        protected: { type: boolean, description: never switched but by hand with --protected }
-        read: { description: when it was last read, $ref: "#/components/schemas/Past" }
-        offByUs: { type: boolean, description: the watchdog turned it off and must turn it on again }
-        deviceTimer: { description: when a timer inside the device turns it on, $ref: "#/components/schemas/Future" }
+        protected: { type: boolean, description: "whether the outlet can only be switched manually, with --protected" }
+        read: { description: when the outlet was last read, $ref: "#/components/schemas/Past" }
+        offByUs: { type: boolean, description: whether the watchdog turned the outlet off and must turn it on again }
+        deviceTimer: { description: when a timer inside the device will turn the outlet on, $ref: "#/components/schemas/Future" }
         offByPersonSince: { $ref: "#/components/schemas/Past" }
-        tripped: { description: why the protection of its device has turned it off, type: string }
+        tripped: { description: why the device’s own protection turned the outlet off, type: string }
         offOnPurpose:
           type: object
           properties:
@@ -3471,11 +3471,11 @@ components:
         name: { type: string }
         driver: { type: string }
         reachable:
-          description: null until it was tried
+          description: null until the device has been checked
           type: [ boolean, "null" ]
         since: { $ref: "#/components/schemas/Past" }
-        failures: { type: integer, description: failed checks in a row }
-        identityOk: { description: whether it is the device that was pinned, type: boolean }
+        failures: { type: integer, description: the number of consecutive failed checks }
+        identityOk: { description: whether the device matches the pinned identity, type: boolean }
         pinned:
           type: object
           properties:
@@ -3485,7 +3485,7 @@ components:
           required: [ deviceId, model, since ]
         lastError: { $ref: "#/components/schemas/Problem" }
         faults:
-          description: why outlets that feed hosts cannot be relied on
+          description: faults that make the outlets of hosts unreliable
           type: array
           items: { $ref: "#/components/schemas/Problem" }
       required: [ name, driver, reachable, failures ]
@@ -3495,7 +3495,7 @@ components:
         name: { type: string }
         address: { type: string }
         answers:
-          description: null until it was asked
+          description: whether the reference responds; null until it has been probed
           type: [ boolean, "null" ]
         probes:
           type: array
@@ -3514,11 +3514,11 @@ components:
         barrier:
           type: string
           enum: [ checking, all-off, holding, all-on, stuck ]
-        level: { type: integer, description: "0 is the first choice of power devices, 1 its fallback" }
+        level: { type: integer, description: "the power devices in use: 0 is the primary, 1 the fallback" }
         basis:
           type: array
           items: { type: string }
-          description: the evidence that decided
+          description: the evidence for the decision
         created: { $ref: "#/components/schemas/Past" }
         holdMs: { type: number }
         holdEnds: { $ref: "#/components/schemas/Future" }
@@ -3537,13 +3537,13 @@ components:
         step:
           type: string
           enum: [ planned, arming, turning-off, off, turning-on, settling, on ]
-        attempts: { type: integer, description: tries of the present step }
+        attempts: { type: integer, description: the number of attempts at the current step }
         state:
-          description: as last read
+          description: the most recently read state
           type: string
           enum: [ on, off, unknown ]
         watts: { type: number }
-        owesOn: { type: boolean, description: "the watchdog turned it off, and it is not yet verified on" }
+        owesOn: { type: boolean, description: whether the watchdog turned the outlet off and has not yet verified that it is on }
         deviceTimer: { $ref: "#/components/schemas/Future" }
         lastError: { $ref: "#/components/schemas/Problem" }
       required: [ device, outlet, step, attempts, owesOn ]
@@ -3562,15 +3562,15 @@ components:
           type: array
           items: { type: string }
         made: { $ref: "#/components/schemas/Past" }
-        ends: { description: missing where only its owner ends it, $ref: "#/components/schemas/Future" }
-        renewed: { type: boolean, description: it ends unless its owner renews it }
+        ends: { description: when the request expires; missing if it lasts until it is released, $ref: "#/components/schemas/Future" }
+        renewed: { type: boolean, description: whether the request expires unless its owner renews it }
       required: [ id, target, purpose, by, reason, goal, blocks, made, renewed ]
     Event:
       type: object
       properties:
-        id: { description: grows with each event; missing where the state could not be written, type: integer }
+        id: { description: increases with each event; missing if the event could not be stored, type: integer }
         at: { type: string, format: date-time, description: "a point in time, UTC" }
-        code: { type: string, description: stable; all of them are in docs/codes.md }
+        code: { type: string, description: "a stable code, listed in docs/codes.md" }
         severity:
           type: string
           enum: [ debug, info, warning, critical ]
@@ -3578,7 +3578,7 @@ components:
         host: { type: string }
         device: { type: string }
         outlet: { type: string }
-        operation: { description: the ID of the power operation that it belongs to, type: string }
+        operation: { description: the ID of the related power operation, type: string }
         guards:
           description: codes of the guards that refused
           type: array
@@ -3587,57 +3587,57 @@ components:
     Health:
       type: object
       properties:
-        live: { type: boolean, description: the loop is running and the state can be written }
-        ready: { type: boolean, description: the first round has also finished }
+        live: { type: boolean, description: whether the probe loop is running and the state can be written }
+        ready: { type: boolean, description: whether the watchdog is live and has finished its first round }
         reasons:
           type: array
           items: { type: string }
-          description: a sentence for each thing that is wrong
+          description: a message for each problem
         loopLagMs: { type: number, description: how late the last round started }
         lastRound: { $ref: "#/components/schemas/Past" }
         rounds: { type: integer, description: rounds since the process started }
         lateRounds: { type: integer, description: rounds that started late or were lost }
         storeWritable: { type: boolean }
         proved:
-          description: whether everything was seen to work, as reported in heartbeats
+          description: the result of the self-check that outgoing heartbeats report
           type: object
           properties:
             healthy: { type: boolean }
             reasons:
               type: array
               items: { type: string }
-              description: why not
+              description: the reasons why the watchdog is not healthy
           required: [ healthy, reasons ]
         alerting: { description: the health of alerting, $ref: "#/components/schemas/AlertingBrief" }
       required: [ live, ready, reasons, loopLagMs, rounds, lateRounds, storeWritable ]
     HookAnswer:
       type: object
       properties:
-        accepted: { type: integer, description: alerts that were stored }
-        rejected: { type: integer, description: "alerts of the same payload that could not be understood, and are passed on as text" }
+        accepted: { type: integer, description: the number of alerts that were stored }
+        rejected: { type: integer, description: the number of alerts that could not be parsed and were forwarded as text }
         reasons:
           type: array
           items: { type: string }
-          description: what was wrong, also in what was accepted anyway
+          description: the problems found, including those in accepted alerts
       required: [ accepted, rejected, reasons ]
     Alert:
       type: object
       properties:
-        id: { type: integer, description: "its number, which `alerts show` and `alerts ack` take" }
+        id: { type: integer, description: "the ID of the alert, as used by `alerts show` and `alerts ack`" }
         status:
           type: string
           enum: [ firing, resolved, notice ]
-          description: "`notice`: it happened and is over"
+          description: a `notice` is a one-time event that is never resolved
         severity:
           type: string
           enum: [ info, warning, critical, emergency ]
-        name: { type: string, description: its label `alertname` }
-        summary: { type: string, description: one line for people }
+        name: { type: string, description: the value of the `alertname` label }
+        summary: { type: string, description: a one-line summary }
         source:
           type: string
           enum: [ own, alertmanager, proxmox, generic, deadman, drill, test ]
-          description: "who decided it: `own` is the watchdog itself"
-        fingerprint: { type: string, description: "over its labels, as Prometheus computes it" }
+          description: the origin of the alert; `own` is the watchdog itself
+        fingerprint: { type: string, description: "the hash of the labels, computed as in Prometheus" }
         labels:
           type: object
           propertyNames: { type: string }
@@ -3646,11 +3646,11 @@ components:
           type: object
           propertyNames: { type: string }
           additionalProperties: { type: string }
-        link: { description: a page about it, type: string }
+        link: { description: the URL of a page with more information, type: string }
         started: { $ref: "#/components/schemas/Past" }
         ended: { $ref: "#/components/schemas/Past" }
-        updated: { description: when it was last heard of, $ref: "#/components/schemas/Past" }
-        notified: { type: boolean, description: whether a notification about it was ever queued }
+        updated: { description: when the source last reported the alert, $ref: "#/components/schemas/Past" }
+        notified: { type: boolean, description: whether a notification was ever queued for the alert }
         acknowledged:
           type: object
           properties:
@@ -3659,7 +3659,7 @@ components:
             comment: { type: string }
           required: [ by, since, comment ]
         muted:
-          description: nobody is notified, because of the silence or inhibiting alert with this ID
+          description: the silence or inhibiting alert that suppresses notifications
           type: object
           properties:
             by:
@@ -3676,19 +3676,19 @@ components:
         id: { type: integer }
         channel: { type: string }
         receiver: { type: string }
-        step: { type: integer, description: of the receiver’s chain; 0 is the first }
+        step: { type: integer, description: "the position in the receiver’s escalation chain, starting at 0" }
         severity:
           type: string
           enum: [ info, warning, critical, emergency ]
         state:
           type: string
           enum: [ queued, sending, delivered, merged, dropped, dead ]
-          description: "`merged`: an earlier message of the channel said it, too. `dropped`: the other relay delivered it, or nobody needs it any more. `dead`: refused permanently, or expired"
+          description: "`merged`: included in an earlier message to the same channel. `dropped`: delivered by the other relay, or no longer needed. `dead`: rejected permanently, or expired"
         created: { $ref: "#/components/schemas/Past" }
-        due: { description: "the next try, while it is queued", $ref: "#/components/schemas/Future" }
-        expires: { description: "when it is given up, while it is queued", $ref: "#/components/schemas/Future" }
+        due: { description: "the time of the next attempt, while the message is queued", $ref: "#/components/schemas/Future" }
+        expires: { description: "when the message expires, while it is queued", $ref: "#/components/schemas/Future" }
         attempts: { type: integer }
-        plain: { type: boolean, description: the channel refused the rich form }
+        plain: { type: boolean, description: whether the message is sent as plain text because the channel rejected its formatting }
         digest: { type: boolean }
         delivered: { $ref: "#/components/schemas/Past" }
         lastError: { $ref: "#/components/schemas/Problem" }
@@ -3700,7 +3700,7 @@ components:
         matchers:
           type: array
           items: { type: string }
-          description: all of them must match
+          description: an alert is silenced if all of these match
         started: { $ref: "#/components/schemas/Past" }
         ends: { $ref: "#/components/schemas/Future" }
         by: { type: string }
@@ -3711,25 +3711,25 @@ components:
       properties:
         name: { type: string }
         type: { type: string }
-        local: { type: boolean, description: it works without the site’s uplink }
+        local: { type: boolean, description: whether the channel works without the site’s internet connection }
         failing:
           type: object
           properties:
             since: { $ref: "#/components/schemas/Past" }
             error: { $ref: "#/components/schemas/Problem" }
           required: [ since ]
-        queued: { type: integer, description: messages that wait for it }
+        queued: { type: integer, description: the number of queued messages }
         oldestQueued: { $ref: "#/components/schemas/Past" }
-        dead: { type: integer, description: messages that were given up }
+        dead: { type: integer, description: the number of messages that could not be delivered }
         lastDelivered: { $ref: "#/components/schemas/Past" }
-        delivered: { type: integer, description: since the process started }
+        delivered: { type: integer, description: the number of messages delivered since the process started }
         failures:
           type: object
           propertyNames: { type: string }
           additionalProperties: { type: integer }
-          description: tries that failed since the process started, by code
+          description: failed attempts since the process started, by error code
         servers:
-          description: "of a channel whose servers all have to be notified; `away`: the last call to it failed"
+          description: the servers of a channel that notifies all of them; `away` is set if the last request failed
           type: array
           items:
             type: object
@@ -3758,7 +3758,7 @@ components:
         channel: { type: string }
         ok: { type: boolean }
         proof:
-          description: "`accepted`: the channel confirmed it. `read-back`: found in the channel. `returned`: Alertmanager brought it back"
+          description: "`accepted`: the channel confirmed the message. `read-back`: it was found in the channel. `returned`: Alertmanager sent it back"
           type: string
           enum: [ accepted, read-back, returned ]
         latencyMs: { type: number }
@@ -3774,32 +3774,32 @@ components:
           description: "`waiting`: none received yet; `well`: healthy; `ill`: the sender reports a problem"
         sentence: { type: string }
         last: { $ref: "#/components/schemas/Past" }
-        periodMs: { description: "configured, or as it was learned", type: number }
-        due: { description: when the next one is late, $ref: "#/components/schemas/Future" }
+        periodMs: { description: the configured or learned interval between heartbeats, type: number }
+        due: { description: when the next heartbeat becomes overdue, $ref: "#/components/schemas/Future" }
       required: [ name, state, sentence ]
     HeartbeatOut:
       type: object
       properties:
         name: { type: string }
         type: { type: string }
-        last: { description: when one was last sent, $ref: "#/components/schemas/Past" }
-        ok: { description: whether it was accepted, type: boolean }
+        last: { description: when the last heartbeat was sent, $ref: "#/components/schemas/Past" }
+        ok: { description: whether the last heartbeat was accepted, type: boolean }
         sentence: { type: string }
       required: [ name, type ]
     Cluster:
       type: object
       properties:
-        name: { type: string, description: as hosts carry it in the configuration }
-        ownName: { description: as it calls itself, type: string }
-        trusted: { type: boolean, description: based on a fresh view with quorum; otherwise this is the last known state }
-        believed: { description: the node whose view is believed, type: string }
+        name: { type: string, description: the name of the cluster in the configuration }
+        ownName: { description: the name of the cluster in Proxmox, type: string }
+        trusted: { type: boolean, description: true if the data is recent and from a node with quorum; otherwise it is the last known state }
+        believed: { description: the node whose view is trusted, type: string }
         viewsAgree:
-          description: null where there are not two views to compare
+          description: whether the nodes’ views agree; null if there are fewer than two
           type: [ boolean, "null" ]
         differences:
           type: array
           items: { type: string }
-          description: who disagrees with whom
+          description: the disagreements between the nodes’ views
         quorum: { $ref: "#/components/schemas/Quorum" }
         nodes:
           type: array
@@ -3815,7 +3815,7 @@ components:
         tasks:
           type: array
           items: { $ref: "#/components/schemas/RunningTask" }
-          description: that run now
+          description: the running tasks
         ceph:
           type: object
           properties:
@@ -3827,9 +3827,9 @@ components:
         notRead:
           type: array
           items: { $ref: "#/components/schemas/Unread" }
-          description: what could not be read
+          description: the data that could not be read
         troubles:
-          description: what is wrong with it, the worst first
+          description: the problems of the cluster, most severe first
           type: array
           items:
             type: object
@@ -3837,7 +3837,7 @@ components:
               severity:
                 type: string
                 enum: [ critical, warning ]
-              sentence: { type: string, description: what is wrong first }
+              sentence: { type: string, description: a message that starts with the problem }
             required: [ severity, sentence ]
       required: [ name, trusted, viewsAgree, differences, nodes, guests, storages, replication, tasks, notRead ]
     ClusterNode:
@@ -3845,25 +3845,25 @@ components:
       properties:
         name: { type: string }
         online:
-          description: by the view that is believed; null if unknown
+          description: whether the node is online according to the trusted view; null if unknown
           type: [ boolean, "null" ]
         standing:
           type: string
           enum: [ fresh, no-quorum, stale, silent ]
-          description: "what its own view is worth: `no-quorum`: what it says of others may be long past; `silent`: never read"
-        viewAgeMs: { description: how old its own view is, type: number }
+          description: the reliability of the node’s view; with `no-quorum` its data about other nodes may be outdated, and `silent` means never read
+        viewAgeMs: { description: the age of the node’s own view, type: number }
         sees:
           type: array
           items: { type: string }
-          description: the nodes that it sees as members
+          description: the nodes that this node sees as members
         seenBy:
           type: array
           items: { type: string }
-          description: the nodes whose own view, read lately, sees it as a member
+          description: the recently polled nodes that see this node as a member
         notSeenBy:
           type: array
           items: { type: string }
-          description: those whose own view does not
+          description: the recently polled nodes that do not see this node as a member
         losingCostsQuorum: { type: boolean }
         uptimeS: { type: number }
         version: { type: string }
@@ -3875,12 +3875,12 @@ components:
         rootUsedBytes: { type: number }
         rootTotalBytes: { type: number }
         loads:
-          description: over 1, 5 and 15 minutes
+          description: the load averages over 1, 5 and 15 minutes
           type: array
           items: { type: number }
-        haState: { description: as the HA manager sees it, type: string }
+        haState: { description: the state of the node according to the HA manager, type: string }
         lrm:
-          description: its local resource manager
+          description: the node’s local resource manager
           type: object
           properties:
             state: { type: string }
@@ -3892,7 +3892,7 @@ components:
         inMaintenance: { type: boolean }
         updatesPending: { type: integer }
         rebootRequired: { type: boolean }
-        clockOffsetS: { description: "its clock minus the watchdog’s, seconds", type: number }
+        clockOffsetS: { description: "the node’s clock minus the watchdog’s clock, in seconds", type: number }
       required: [ name, online, standing, sees, seenBy, notSeenBy, inMaintenance ]
     Quorum:
       type: object
@@ -3901,7 +3901,7 @@ components:
         votesPresent: { type: integer }
         votesNeeded: { type: integer }
         votesExpected: { type: integer }
-        survivesFailures: { type: integer, description: "how many more nodes may fail, whichever they are; 0: the next failure can cost quorum" }
+        survivesFailures: { type: integer, description: how many more nodes can fail in the worst case; at 0 the next failure can cost quorum }
         qdevice:
           type: string
           enum: [ none, connected, failed, unknown ]
@@ -3949,12 +3949,12 @@ components:
         guest: { type: integer }
         source: { type: string }
         target: { type: string }
-        lastSync: { description: missing before the first, $ref: "#/components/schemas/Past" }
-        failures: { type: integer, description: in a row }
+        lastSync: { description: the last successful sync; missing if there was none, $ref: "#/components/schemas/Past" }
+        failures: { type: integer, description: the number of consecutive failures }
         durationS: { type: number }
         error: { type: string }
         idle:
-          description: why it does not run, on purpose
+          description: the reason why the job is intentionally not running
           type: string
           enum: [ disabled, being removed ]
       required: [ id, guest, source, target, failures, durationS ]
@@ -3963,40 +3963,40 @@ components:
       properties:
         node: { type: string }
         type: { type: string }
-        id: { type: string, description: the guest or what else it is about }
+        id: { type: string, description: the guest or other object that the task acts on }
         user: { type: string }
         started: { $ref: "#/components/schemas/Past" }
       required: [ node, type, id, user, started ]
     Unread:
       type: object
       properties:
-        node: { type: string, description: "the node, or the endpoint that gave no view yet" }
+        node: { type: string, description: "the node, or the API endpoint if it has never responded" }
         section: { type: string }
-        code: { type: string, description: stable }
+        code: { type: string, description: a stable error code }
         sentence: { type: string }
-        lastReadAgeMs: { description: how old what is shown of it is; missing where it was never read, type: number }
+        lastReadAgeMs: { description: the age of the last successful read; missing if there was none, type: number }
       required: [ node, code, sentence ]
     GuestsBrief:
       type: object
       properties:
-        total: { type: integer, description: without templates }
+        total: { type: integer, description: "the number of guests, excluding templates" }
         running: { type: integer }
         stopped: { type: integer }
-        unknown: { type: integer, description: "state unknown: their node is offline or has no quorum" }
+        unknown: { type: integer, description: guests whose state is unknown because their node is offline or has no quorum }
         templates: { type: integer }
         down:
           type: array
           items: { type: string }
-          description: stopped although onboot or HA wants them to run, as `qemu/100`
+          description: IDs (such as `qemu/100`) of stopped guests that should be running according to onboot or HA
         locked:
           type: array
           items: { type: string }
-        notBackedUp: { description: in no backup job that is enabled; missing where that could not be read, type: integer }
+        notBackedUp: { description: guests that no enabled backup job covers; missing if the jobs could not be read, type: integer }
       required: [ total, running, stopped, unknown, templates, down, locked ]
     Guest:
       type: object
       properties:
-        id: { type: string, description: "`qemu/100`, `lxc/101`" }
+        id: { type: string, description: an ID such as `qemu/100` or `lxc/101` }
         vmid: { type: integer }
         type:
           type: string
@@ -4007,7 +4007,7 @@ components:
           description: null if unknown
           type: [ boolean, "null" ]
         shouldRun:
-          description: onboot, or started by HA; null where its settings are not known
+          description: whether onboot or HA requires the guest to run; null if its settings are unknown
           type: [ boolean, "null" ]
         template: { type: boolean }
         tags:
@@ -4017,21 +4017,21 @@ components:
         haState: { type: string }
         haRequested: { type: string }
         onboot: { type: boolean }
-        order: { description: in which it starts, type: number }
+        order: { description: the position in the startup order, type: number }
         agent: { type: boolean }
         watchdog: { type: string }
         addresses:
           type: array
           items: { type: string }
-        task: { description: what runs on it now, type: string }
+        task: { description: the type of the task that is running on the guest, type: string }
         uptimeS: { type: number }
         cpuRatio: { type: number }
         cpus: { type: number }
         memoryBytes: { type: number }
         memoryMaxBytes: { type: number }
-        backedUp: { description: whether a backup job that is enabled covers it, type: boolean }
-        lastBackup: { description: the last successful one in the task lists, $ref: "#/components/schemas/Past" }
-        ageMs: { type: number, description: how old this is }
+        backedUp: { description: whether an enabled backup job covers the guest, type: boolean }
+        lastBackup: { description: the last successful backup in the task lists, $ref: "#/components/schemas/Past" }
+        ageMs: { type: number, description: the age of this data }
       required: [ id, vmid, type, name, node, running, shouldRun, template, tags, addresses, uptimeS, cpuRatio, cpus, memoryBytes, memoryMaxBytes, ageMs ]
     HistoryLine:
       type: object
@@ -4040,7 +4040,7 @@ components:
         unit:
           type: string
           enum: [ ratio, bytes-per-second, load ]
-        min: { description: this and `avg` and `max` are missing where nothing was recorded, type: number }
+        min: { description: "`min`, `avg` and `max` are missing if nothing was recorded", type: number }
         avg: { type: number }
         max: { type: number }
         points:
@@ -4050,7 +4050,7 @@ components:
             properties:
               timeS: { type: number, description: Unix time }
               value:
-                description: "null: not recorded"
+                description: null if no value was recorded
                 type: [ number, "null" ]
             required: [ timeS, value ]
       required: [ name, unit, points ]
@@ -4061,10 +4061,10 @@ components:
           type: object
           propertyNames: { type: string }
           additionalProperties: { type: integer }
-          description: alerts that fire, by severity
+          description: the number of firing alerts, by severity
         inbox: { type: integer }
-        queued: { type: integer, description: messages that wait for a channel }
-        dead: { type: integer, description: messages that were given up }
+        queued: { type: integer, description: the number of queued messages across all channels }
+        dead: { type: integer, description: the number of messages that could not be delivered }
         channels: { type: integer }
         failing:
           type: array
@@ -4086,7 +4086,7 @@ components:
               since: { $ref: "#/components/schemas/Past" }
             required: [ channel, server, since ]
         drill:
-          description: the last one
+          description: the most recent drill
           type: object
           properties:
             started: { $ref: "#/components/schemas/Past" }
@@ -4096,7 +4096,7 @@ components:
     AuditFinding:
       type: object
       properties:
-        code: { type: string, description: "stable: docs/audit.md" }
+        code: { type: string, description: "a stable code, listed in docs/audit.md" }
         severity:
           type: string
           enum: [ info, warning, critical ]
@@ -4104,7 +4104,7 @@ components:
         node: { type: string }
         sentence: { type: string }
         why: { type: string }
-        remedy: { type: string, description: what to do }
+        remedy: { type: string, description: the recommended fix }
       required: [ code, severity, sentence, why, remedy ]
     Problem:
       type: object
@@ -4122,7 +4122,7 @@ components:
       type: object
       properties:
         at: { type: string, format: date-time, description: "a point in time, UTC" }
-        inMs: { type: number, description: milliseconds until then; negative where it is overdue }
+        inMs: { type: number, description: milliseconds until then; negative if overdue }
       required: [ at, inMs ]
     Reboot:
       type: object
@@ -4130,11 +4130,11 @@ components:
         cause:
           type: string
           enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
-          description: stable; docs/reboots.md says what each means and what to do
+          description: a stable code; docs/reboots.md explains each cause and what to do
         confidence:
           type: string
           enum: [ certain, probable, possible ]
-          description: "`certain`: the record itself says it. `possible`: a guess worth a look"
+          description: "`certain` means that the logs state the cause, and `possible` means a plausible guess"
         sentence: { type: string }
         lines:
           type: array
@@ -4144,28 +4144,28 @@ components:
               source:
                 type: string
                 enum: [ previous, current, copy, netconsole, peers, watchdog ]
-                description: "`previous` and `current`: the journals of the boot that ended and of the next. `copy`: the watchdog’s copy"
+                description: "`previous` and `current` are the journals before and after the reboot, and `copy` is the watchdog’s copy"
               text: { type: string }
             required: [ source, text ]
-          description: what shows it
+          description: the log lines that show the cause
         missing:
           type: array
           items: { type: string }
-          description: missing evidence that would have shown more
+          description: unavailable evidence that could have narrowed down the cause
         couldBe:
           type: array
           items:
             type: string
             enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
-          description: causes that leave the same record
+          description: other causes that leave the same evidence
         before:
-          description: why it was dead or down before its power was cut
+          description: why the node was down before its power was cut
           type: string
           enum: [ quorum-loss-fence, ha-client-expired, ha-client-died, watchdog-daemon-stopped, watchdog-daemon-crashed, watchdog-reset, host-stall, hardware-error, panic, power-loss, hard-reset, own-cycle, clean-reboot, clean-shutdown, update, abrupt-undetermined, cannot-tell ]
         boot: { type: integer, description: "-1 is the newest, -2 the one before" }
-        bootId: { description: of the boot that began, type: string }
+        bootId: { description: the ID of the new boot, type: string }
         began: { description: when the new boot began, $ref: "#/components/schemas/Past" }
-        lastLife: { description: the last sign of life of the boot before, $ref: "#/components/schemas/Past" }
+        lastLife: { description: the last sign of life before the reboot, $ref: "#/components/schemas/Past" }
       required: [ cause, confidence, sentence, lines, missing, couldBe, boot, began ]
     Session:
       type: object
@@ -4182,15 +4182,15 @@ components:
               type: string
               enum: [ password, token, proxy, openid ]
           required: [ name, role, via ]
-        mayRead: { type: boolean, description: whether the page may be read }
+        mayRead: { type: boolean, description: whether the caller may view the page }
         mayAct: { type: boolean }
         csrf: { description: to be sent as `X-CSRF-Token` with every POST; API tokens need none, type: string }
         logins:
           type: object
           properties:
-            password: { type: boolean, description: false until `users add` has made an account }
+            password: { type: boolean, description: false until an account has been created with `users add` }
             openId:
-              description: the identity provider, where one is configured
+              description: the identity provider, if one is configured
               type: object
               properties:
                 label: { type: string }
@@ -4204,7 +4204,7 @@ components:
         error:
           type: object
           properties:
-            code: { type: string, description: stable; for programs }
-            sentence: { type: string, description: for people }
+            code: { type: string, description: "a stable, machine-readable error code" }
+            sentence: { type: string, description: a human-readable message }
           required: [ code, sentence ]
       required: [ error ]
