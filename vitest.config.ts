@@ -6,7 +6,7 @@ import { matches, SUITE_VARIABLE, testFiles } from './scripts/test/suites.ts'
 import { capFlags, TEST_HEAP_MIB } from './test/limits/heap-cap.ts'
 import { CAPPED } from './test/limits/rows.ts'
 
-/** These only compute: they have no real deadline. */
+/** These tests are CPU-bound and have no real-time deadlines. */
 const COMPUTING = [
   'src/{core,config}/**',
   'src/app/configuration/read-apart.test.ts',
@@ -16,8 +16,8 @@ const COMPUTING = [
 ]
 
 /**
- * Files share a process, so that each module is loaded once. The exceptions are those that drive whole systems, or that
- * change what is global.
+ * Reports whether a test file needs its own process, because it runs a whole system or changes global state. All other
+ * files share a process, so that each module is loaded once.
  */
 function needsOwnProcess(file: string): boolean {
   if (file.startsWith('test/') && (file.endsWith('mutants.test.ts') || !matches(file, COMPUTING))) return true
@@ -32,9 +32,9 @@ function projectName(file: string): string {
 }
 
 /**
- * The computing files finish before the others begin, so that a simulation never takes the processor from a probe with a
- * timeout of 300 ms. The others mostly wait, and need more workers than a small machine has cores. Those of
- * the system suite wait the longest.
+ * Creates a vitest project. CPU-bound files finish before the others begin, so that a simulation never starves a probe
+ * with a timeout of 300 ms. The other files mostly wait, especially in the system suite, so they get more workers than
+ * a small machine has cores.
  */
 function project([name, include]: [string, string[]]) {
   const schedule = name.startsWith('computing')
@@ -47,7 +47,7 @@ function project([name, include]: [string, string[]]) {
   return { extends: true as const, test: { name, include, isolate: name.endsWith('alone'), ...schedule, ...cap } }
 }
 
-/** The longest waits begin first, so that the run does not end with one file waiting by itself. */
+/** Starts the slowest files first, so that the run does not end with one file running alone. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files)
@@ -57,15 +57,16 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-// The same as bin/proxmox-watchdog has: each file is compiled once, not once for each test file.
+// Tests use the same compile cache as bin/proxmox-watchdog, so that each module is compiled only once.
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL('node_modules/.cache/node', import.meta.url))
 
 export default defineConfig({
   test: {
-    // Node runs the source as it does for users. Vite's runner makes a getter of each import, which slows simulations.
+    // Node runs the source directly, as it does for users. Vite's runner turns each import into a getter, which slows
+    // simulations.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     setupFiles: ['scripts/test/seeded.ts', 'scripts/test/skip-reasons.ts'],
-    // Waits are on conditions: only what hangs lasts this long, however slow and busy the machine is.
+    // Tests wait for conditions, so only a test that hangs reaches this timeout, even on a slow or busy machine.
     testTimeout: 900_000,
     hookTimeout: 900_000,
     expect: { poll: { timeout: 240_000, interval: 50 } },

@@ -16,12 +16,12 @@ export type Assembly = {
   readonly policy: Policy
   readonly probing: ProbeRounds
   readonly devices: readonly PowerDevice[]
-  /** Undefined if no host has `wakeOnLan` and no UPS is configured. */
+  /** Sends a Wake-on-LAN packet. It is undefined if no host has `wakeOnLan` and no UPS is configured. */
   readonly wakeOnLan?: (to: WakeOnLan) => Promise<Result>
   readonly configuration: Configuration
 }
 
-/** What watching and switching need of a configuration, loaded and created but not yet used. */
+/** Creates the policy, probes and power devices for a configuration, without using them yet. */
 export async function assemble(configuration: Configuration, clock: Clock): Promise<Assembly> {
   const referenced = withGateway(configuration)
   const policy = paced(toPolicy(referenced, ownAddresses()), clock)
@@ -49,14 +49,14 @@ async function loadWakeOnLan({ hosts, ups }: Configuration): Promise<Assembly['w
   return ({ mac, broadcast, port }) => wakeByPacket(mac, broadcast, port)
 }
 
-/** One probe of each kind that is used, by kind. */
+/** Creates one probe for each kind that the targets use. */
 async function createProbes(targets: readonly RoundTarget[]): Promise<Record<string, Probe>> {
   const kinds = new Set(targets.map(({ kind }) => kind))
   const probes = await Promise.all([...kinds].map((kind) => registered(REGISTRIES.probes, kind).create()))
   return Object.fromEntries(probes.map((probe) => [probe.kind, probe]))
 }
 
-/** The drivers work in real time: on a paced clock all that they do takes longer. */
+/** Scales the device timeouts by the speed of the clock, because drivers work in real time. */
 function paced(policy: Policy, clock: Clock): Policy {
   const devices = policy.devices.map((device) => ({
     ...device,
@@ -82,9 +82,9 @@ function targetOf(of: string, address: string, probe: ProbeConfiguration): Round
 const standIn = (reference: ReferencePolicy): ReferencePolicy => ({ ...reference, standsIn: true })
 
 /**
- * Where no reference target is configured, and a host is the only one or all others are off, nothing else could tell our
- * own trouble from its death: the default gateway serves then, by ICMP. A gateway that answers no ICMP makes us hold, never
- * act.
+ * Adds the default gateway as an ICMP reference target if none is configured. Otherwise, with only one host running,
+ * the watchdog could not distinguish a fault in its own network from a dead host. A gateway that ignores ICMP can only
+ * block a recovery, never cause one.
  */
 export function withGateway(configuration: Configuration, gateway = defaultGateway()): Configuration {
   const icmp = standInProbe(configuration, gateway)

@@ -53,11 +53,11 @@ export type DaemonParts = {
   readonly breadcrumbs: BreadcrumbFolder
   readonly assembly: Assembly
   readonly nodeAccess?: ClientsParts['nodeAccess']
-  /** Loaded only where `pair` is configured. */
+  /** This class is loaded only if `pair` is configured. */
   readonly PairService?: typeof PairService
-  /** Reads the configuration again; answers what is in force then, or why it is refused. */
+  /** Reads the configuration again, and returns either the new components or the reason for rejecting it. */
   readonly reassemble: (signal: AbortSignal) => Promise<Reassembled>
-  /** The process has to end itself, to be restarted. */
+  /** Is called when the process must exit so that its supervisor restarts it. */
   readonly onFatal: (sentence: string) => void
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
@@ -66,13 +66,13 @@ export type Reassembled = Result<{ assembly: Assembly; note: string }>
 
 type PreparedReload = Result<{ assembly: Assembly; note: string; senders: Senders; useServices: () => Promise<void> }>
 
-/** How long all that is not needed for an ON waits at a start for the first commands to power devices. */
+/** At startup, the other services wait at most this long for the first commands to power devices. */
 const COMMANDS_FIRST_MS = 1_000
 const PRUNE_EVERY_MS = 60_000
 const MAX_EVENTS = 10_000
 const MAX_FIRING = 10_000
 
-/** The running watchdog: engine, rounds and device checks on one store, and what its faces may ask. */
+/** The running watchdog. It runs the engine, the probe rounds and the device checks on one store, and backs the API. */
 export class RunningDaemon implements Daemon {
   readonly about: About
   readonly histories = new HostHistories()
@@ -89,7 +89,7 @@ export class RunningDaemon implements Daemon {
   #probing: Assembly['probing']
   #wakeOnLan: Assembly['wakeOnLan']
   #http: Configuration['http']
-  /** Devices of a new configuration that wait until no power operation uses the old ones. */
+  /** The devices of a new configuration, which are held back until no power operation uses the old ones. */
   #waiting: PowerDevice[] = []
   #pruneTimer: NodeJS.Timeout | undefined
   readonly #stopping = new AbortController()
@@ -185,23 +185,27 @@ export class RunningDaemon implements Daemon {
   }
 
   start(storeLost: string | undefined): void {
-    // One of several instances asks etcd before it pays what its breadcrumbs owe.
+    // With several instances, etcd is consulted before any outlet is turned on because of a breadcrumb.
     const { breadcrumbs, unreadBreadcrumbs } = this.pair === undefined ? this.#owed.begin() : { breadcrumbs: [] }
     this.#engine.start(breadcrumbs, storeLost, unreadBreadcrumbs)
-    // The start writes the power operations for what is owed; this sends their first commands, before anything else takes its time.
+    // Starting the engine stores a power operation for each outlet that was left off. This input sends their first
+    // commands before anything else runs.
     this.#engine.feed({ kind: 'wake' })
-    // A reload, and a stop, wait for the services.
+    // Both a reload and a stop wait until the services have started.
     this.#reloading = this.#startServices(storeLost)
     this.#running = this.#owed.run()
     this.#pruneTimer = setInterval(() => this.#parts.store.prune(), PRUNE_EVERY_MS)
   }
 
-  /** Begins the rounds, once all code is loaded: loading blocks the thread, and would use up the first round's time. */
+  /**
+   * Starts the probe rounds. Call it after all code is loaded, because loading blocks the thread and would use up the
+   * time of the first round.
+   */
   watch(): void {
     this.#running = Promise.all([this.#running, this.#rounds.run(), this.#checks.run()])
   }
 
-  /** Resolves when all parts are there. An outlet that is owed an ON does not wait for what is loaded after it. */
+  /** Resolves when all components are loaded. Turning an outlet back on does not wait for this. */
   get loaded(): Promise<void> {
     return this.#loading.promise
   }
@@ -237,7 +241,7 @@ export class RunningDaemon implements Daemon {
     return this.#alertService
   }
 
-  /** Ends gracefully: what we cut is turned on first, unless `signal` aborts. */
+  /** Stops gracefully. Outlets that the watchdog turned off are turned on first, unless `signal` aborts. */
   async stop(signal: AbortSignal): Promise<void> {
     clearInterval(this.#pruneTimer)
     this.#stopping.abort()
@@ -250,7 +254,7 @@ export class RunningDaemon implements Daemon {
     await this.#services.stop()
     await this.#running
     await this.#probing.close()
-    // Last, so that what the stop itself reported still leaves if it can.
+    // Alerting stops last, so that events from the shutdown itself can still be delivered.
     await this.#alerts.stop(signal)
   }
 
@@ -258,12 +262,12 @@ export class RunningDaemon implements Daemon {
     return this.#alerts.path
   }
 
-  /** Who may hand alerts in, by the configuration in force. */
+  /** Returns the authentication checks for incoming alerts under the current configuration. */
   hookGate(): HookGate {
     return this.#alerts.gate()
   }
 
-  /** Who may read and act on the port, by the configuration in force. */
+  /** Returns the current HTTP settings, which control who may read and who may act. */
   httpSettings(): Configuration['http'] {
     return this.#http
   }
@@ -363,7 +367,7 @@ export class RunningDaemon implements Daemon {
     }
   }
 
-  /** Whether the loop turns: a process for which this is false has to be started again. */
+  /** Reports whether rounds are still running. If they are not, the process must be restarted. */
   roundsAreOnTime(): boolean {
     return this.#rounds.health().lost < LOST_ROUNDS_LIMIT
   }
@@ -372,7 +376,7 @@ export class RunningDaemon implements Daemon {
     return this.#probing.stats()
   }
 
-  /** One at a time: those who ask while another reload is under way share the one after it. */
+  /** Reloads the configuration. Requests that arrive during a reload are combined into a single following reload. */
   reload(): Promise<ReloadAnswer> {
     this.#nextReload ??= this.#reloading.then(() => {
       this.#nextReload = undefined
@@ -438,7 +442,7 @@ export class RunningDaemon implements Daemon {
       try {
         listener(event)
       } catch (error) {
-        // What was decided is still to be done: a listener's trouble must not come in between.
+        // A failing listener must not prevent the effects of the decision from running.
         process.emitWarning(`A listener failed: ${messageOf(error)}`)
       }
     }
@@ -446,7 +450,10 @@ export class RunningDaemon implements Daemon {
     if (this.#waiting.length > 0) void this.#replaceIdleDevices()
   }
 
-  /** A power operation keeps the device that it began with: a reload must not send its ON elsewhere. */
+  /**
+   * Swaps in the new devices that no power operation uses. An operation keeps the device that it started with, so that
+   * a reload cannot send its ON to a different device.
+   */
   async #replaceIdleDevices(): Promise<void> {
     const used = new Set(
       Object.values(this.#engine.state.intents).flatMap(({ legs }) => legs.map(({ ref }) => ref.device)),

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 
-/** The IPv4 address of the default gateway, from Linux's routing table; undefined where there is none. */
+/** Returns the IPv4 address of the default gateway from the Linux routing table, or undefined if there is none. */
 export function defaultGateway(table = readTable()): string | undefined {
   for (const line of table.split('\n').slice(1)) {
     const [, destination, gateway] = line.split('\t')
@@ -9,7 +9,7 @@ export function defaultGateway(table = readTable()): string | undefined {
   return undefined
 }
 
-/** /proc/net/route writes addresses as hex, the lowest byte first. */
+/** Converts an address from /proc/net/route, which uses little-endian hexadecimal, to dotted notation. */
 function dotted(hex: string): string {
   const bytes = hex.match(/../g) ?? []
   return bytes

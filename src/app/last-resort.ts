@@ -1,12 +1,14 @@
 import type { Log } from './log.ts'
 
-/** EX_SOFTWARE of sysexits(3), as the command line ends after an internal error: a supervisor starts us again. */
+/**
+ * EX_SOFTWARE from sysexits(3). The CLI uses it for internal errors too, and a supervisor restarts the daemon after it.
+ */
 export const EXIT_SOFTWARE = 70
 
 /**
- * An error that nobody caught leaves the memory in doubt, so the process ends at once, to be restarted: what is off is
- * owed on disk and is taken over then. Only the trace is logged, since an error's other properties may hold anything.
- * Answers how to stop listening.
+ * Exits immediately on an uncaught exception, because the state in memory can no longer be trusted. Outlets that are
+ * off are recorded on disk, and the next process turns them on. Only the stack trace is logged, because other
+ * properties of an error may contain secrets. Returns a function that removes the handler.
  */
 export function endOnInternalError(log: Pick<Log, 'fatal'>): () => void {
   const onInternalError = (error: unknown) => {
@@ -21,12 +23,12 @@ export function endOnInternalError(log: Pick<Log, 'fatal'>): () => void {
   return () => process.off('uncaughtException', onInternalError)
 }
 
-/** Ends the process after `ms` milliseconds if something still keeps it alive then: an end must not hang. */
+/** Forces the process to exit if it is still alive after `ms` milliseconds, so that a shutdown cannot hang. */
 export function endAnyway(ms: number): NodeJS.Timeout {
   return setTimeout(() => process.exit(process.exitCode ?? EXIT_SOFTWARE), ms).unref()
 }
 
-/** Whoever reads our log may go away at any time. That costs the log, never the watchdog. */
+/** Ignores write errors on stdout and stderr, so that the watchdog keeps running if the reader of its log exits. */
 export function outliveReaders(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.removeAllListeners('error')

@@ -21,14 +21,16 @@ const PINO_WORDS: Record<number, string> = {
 }
 const COLOUR: Record<number, string> = { 20: '\x1b[2m', 40: '\x1b[33m', 50: '\x1b[31;1m', 60: '\x1b[31;1m' }
 
-/** JSON lines; on a terminal one readable line each. Standard output, so that a supervisor keeps it. */
+/**
+ * Creates a logger that writes JSON lines, or readable lines on a terminal. It uses stdout, which supervisors capture.
+ */
 export function createLog(level: string, stream: NodeJS.WriteStream = process.stdout): Log {
   if (!stream.isTTY) return pino({ level, base: null }, { write: (line) => void stream.write(visible(line)) })
   const colour = process.env.NO_COLOR === undefined || process.env.NO_COLOR === ''
   return pino({ level, base: null }, prettyStream(stream, colour))
 }
 
-/** What happened, as a log line. */
+/** Writes an event to the log at the level of its severity. */
 export function logEvent(log: Log, event: Event): void {
   const { severity, at, sentence, ...about } = event
   log[LEVEL_OF[severity]](about, sentence)

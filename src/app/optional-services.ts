@@ -37,8 +37,8 @@ const NO_UPS: Ups = {
 }
 
 /**
- * The optional services. Each is imported once a configuration needs it, and stays from then on, so that it can
- * finish what it started. Until then a stand-in answers that there is nothing.
+ * Holds the optional services. Each is imported when a configuration first needs it, and stays loaded so that it can
+ * finish its work. Until then, a placeholder returns empty results.
  */
 export class OptionalServices {
   readonly #parts: Parts
@@ -69,7 +69,7 @@ export class OptionalServices {
 
   readonly run: Actions['run'] = async (action) => (await this.#loadClients()).actions.run(action)
 
-  /** Imports what the configuration needs and starts nothing. Answers the function that puts it into effect. */
+  /** Imports the services that the configuration needs, and returns a function that starts or reconfigures them. */
   async prepare(configuration: Configuration): Promise<() => Promise<void>> {
     if (configuration.images !== undefined) {
       const { ImageService } = await import('./images/image-service.ts')
@@ -96,13 +96,16 @@ export class OptionalServices {
     }
   }
 
-  /** Without a cluster the audit still covers the watchdog's own alert path; a service that is not started does that. */
+  /** Runs the audit. Without a cluster, a temporary service still audits the watchdog's own alert path. */
   async audit(): Promise<readonly Finding[]> {
     const service = this.#proxmox ?? (await this.#createProxmox(this.#configuration))
     return service.audit()
   }
 
-  /** It has no configuration: it is loaded when Ansible first calls, or where earlier runs are stored. */
+  /**
+   * Returns the patching service. It has no configuration, and is loaded when Ansible first calls or if earlier runs
+   * are stored.
+   */
   async patching(): Promise<Patching> {
     const { PatchingService } = await import('../engine/patching/patching-service.ts')
     const { watches, actions } = await this.#loadClients()
@@ -114,7 +117,7 @@ export class OptionalServices {
     return this.#patching?.log.runs ?? []
   }
 
-  /** With several instances: this one has begun or ceased to lead, or to notify on its own. */
+  /** Is called when this instance starts or stops leading, or starts or stops notifying on its own. */
   roleChanged(): void {
     this.#proxmox?.roleChanged()
   }
@@ -152,7 +155,7 @@ export class OptionalServices {
     return new ClusterService({ ...this.#parts, configuration, clients, patchRuns: () => this.patchRuns() })
   }
 
-  /** A run that has outlived its configuration can still be aborted. */
+  /** The service is also created for a run whose configuration was removed, so that the run can still be aborted. */
   async #createUpdates({ updates }: Configuration): Promise<UpdateLoop | undefined> {
     if (updates === undefined && liveRun(this.#parts.state()) === undefined) return undefined
     const { createUpdateService } = await import('./updates/update-service.ts')

@@ -5,15 +5,17 @@ import type { Clock } from '../ports/clock.ts'
 import type { Breadcrumb } from '../ports/journal.ts'
 import type { BreadcrumbFolder } from '../store/breadcrumbs.ts'
 
-/** So many are read and paid with the start itself. A cluster of 50 hosts with two supplies each leaves fewer. */
+/**
+ * Up to this many breadcrumbs are processed during startup. A cluster of 50 hosts with two supplies each leaves fewer.
+ */
 const MAX_AT_START = 100
-/** Then they are read and paid in parts, between which the rounds and everything else have their turn. */
+/** Larger numbers of breadcrumbs are processed in batches, so that rounds and other work can run in between. */
 const READ_AT_ONCE = 50
 const PAID_AT_ONCE = 20
-/** Power operations for found breadcrumbs that may be under way before the next are begun. */
+/** The next batch waits while this many power operations for breadcrumbs are in progress. */
 const MAX_UNDER_WAY = 100
 const PAUSE_MS = 250
-/** Outlets that never answer do not keep the others waiting for longer. */
+/** The next batch starts after this time anyway, so that unresponsive outlets do not block the others. */
 const STALLED_MS = 30_000
 const MAX_NAMED = 8
 
@@ -37,13 +39,13 @@ type Waiting = {
   readonly offAtWallMs: number
 }
 
-/** What an earlier process turned off and did not turn on again: every outlet gets its ON, however many there are. */
+/** Turns on every outlet that an earlier process turned off and left off, however many there are. */
 export class OwedBreadcrumbs {
   readonly #parts: Parts
   readonly #closing = new AbortController()
-  /** The next to be paid is the last. */
+  /** The pending breadcrumbs in reverse order, so the last one is processed next. */
   #waiting: Waiting[] = []
-  /** How many wait of each device; missing while not all breadcrumbs have been read. */
+  /** The number of pending breadcrumbs per device, or undefined until all breadcrumbs have been read. */
   #devices: Map<string, number> | undefined = new Map()
   #unread: readonly string[] = []
   #unreadable: readonly string[] = []
@@ -52,7 +54,9 @@ export class OwedBreadcrumbs {
     this.#parts = parts
   }
 
-  /** What goes with the start. Where there are too many for that, none does, and `run` pays them. */
+  /**
+   * Returns the breadcrumbs to process during startup. If there are too many, it returns none and `run` processes them.
+   */
   begin(): Begun {
     const { breadcrumbs } = this.#parts
     const names = breadcrumbs.names()
@@ -66,7 +70,7 @@ export class OwedBreadcrumbs {
     return { breadcrumbs: found.toSorted((a, b) => a.offAtWallMs - b.offAtWallMs).map(foundBreadcrumb) }
   }
 
-  /** Whether an outlet of this device may be off because of us without a power operation that says so. */
+  /** Reports whether the watchdog may have left an outlet of this device off that no power operation covers yet. */
   concerns(device: string): boolean {
     return this.#devices === undefined || (this.#devices.get(device) ?? 0) > 0
   }
@@ -93,7 +97,7 @@ export class OwedBreadcrumbs {
     this.#closing.abort()
   }
 
-  /** Outlets of the configuration come first, of them and of the others the oldest. */
+  /** Reads and sorts all breadcrumbs. Configured outlets come first, and within each group the oldest comes first. */
   async #readAll(): Promise<void> {
     const { breadcrumbs, clock, state } = this.#parts
     const { devices } = state().policy

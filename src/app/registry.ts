@@ -28,7 +28,9 @@ import { https } from '../probes/https.ts'
 import { icmp } from '../probes/icmp.ts'
 import { tcp } from '../probes/tcp.ts'
 
-/** Every driver that a configuration can name. Only declarations are imported here: `create` imports the rest. */
+/**
+ * All drivers that a configuration can name. Only their declarations are imported here, and `create` imports the rest.
+ */
 export const REGISTRIES: Registries = {
   probes: { icmp, https, http, tcp },
   drivers: {
@@ -63,7 +65,7 @@ export const REGISTRIES: Registries = {
   },
 }
 
-/** The driver that a valid configuration names. Throws for any other: the schema admits registered names only. */
+/** Returns the driver with the given name. It throws for an unknown name, which the schema never admits. */
 export function registered<Driver>(drivers: Readonly<Record<string, Driver>>, name: string): Driver {
   const driver = drivers[name]
   if (driver === undefined) throw new TypeError(`no driver ${name} is registered`)

@@ -15,34 +15,38 @@ import { type Started, startDaemon } from './start.ts'
 import { onStopSignals } from './stop-signals.ts'
 import { SystemClock } from './system-clock.ts'
 
-/** How a run ended: `ok` after an orderly stop, else why not. */
+/** The reason why the daemon exited. `ok` means a graceful stop. */
 export type RunEnd = 'ok' | 'configuration' | 'state' | 'late' | 'forced'
 
 export type RunOptions = {
   readonly config?: string
-  /** Instead of what the configuration says. */
+  /** Overrides the state directory of the configuration. */
   readonly stateDirectory?: string
   readonly env: NodeJS.ProcessEnv
 }
 
-/** How long a stop waits for an outlet that has to be turned on first. Less than systemd's TimeoutStopSec of the unit. */
+/** A stop waits this long for outlets to be turned back on. It must be less than TimeoutStopSec in the systemd unit. */
 const STOP_WITHIN_MS = 150_000
-/** Then an end that hangs is cut off; what is still off is on disk and in its breadcrumbs. */
+/**
+ * A shutdown that hangs is cut off after this time. Outlets that are still off remain recorded in the state and in
+ * breadcrumbs.
+ */
 const END_WITHIN_MS = STOP_WITHIN_MS + 20_000
-/** Everything is closed: nothing has a reason to keep the process any longer. */
+/** The process is forced to exit if it is still alive this long after everything has been closed. */
 const CLOSED_WITHIN_MS = 10_000
 
-/** Compiled code is kept for the next start then, and not only by an orderly end. */
+/** The compile cache is written after this delay, so that it is saved even if the process does not exit gracefully. */
 const KEEP_COMPILED_AFTER_MS = 20_000
-/** Outlets that a refused start names. */
+/** The maximum number of outlets that are listed when startup fails. */
 const MAX_OWED_NAMED = 20
 
-/** Runs the watchdog until it is asked to stop. Resolves with how it ended; everything is closed then. */
+/** Runs the watchdog until it is asked to stop, closes everything, and returns the reason for the exit. */
 export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   const read = () => readConfiguration(options)
   let first: Loaded | undefined = read()
   const log = createLog(first.ok ? first.configuration.log.level : 'info')
-  // What was read for the log serves the start, and is not kept after it: a large file takes much memory to read.
+  // Startup reuses the configuration that was read for the log level and then releases it, because a large file takes
+  // much memory.
   const load = () => {
     const loaded = first ?? read()
     first = undefined
@@ -52,8 +56,8 @@ export async function runDaemon(options: RunOptions): Promise<RunEnd> {
   const forgive = endOnInternalError(log)
   const ending = Promise.withResolvers<RunEnd>()
   const hurry = new AbortController()
-  // Heard from here to the very end: a signal during the start would leave off what is owed an ON, and one between the last
-  // step and the exit would hide the exit code.
+  // These handlers stay installed until the exit. Otherwise a signal during startup would leave outlets off, and a
+  // signal just before the exit would hide the exit code.
   onStopSignals(
     (signal) => {
       log.info(
@@ -102,7 +106,7 @@ function inDirectory(configuration: Configuration, { stateDirectory }: RunOption
   return stateDirectory === undefined ? configuration : { ...configuration, stateDirectory: resolve(stateDirectory) }
 }
 
-/** A start that is refused leaves off what an earlier one had turned off: whoever reads the refusal must know. */
+/** Returns warnings about outlets that an earlier process turned off, because a failed startup leaves them off. */
 function owedBefore({ env, stateDirectory }: RunOptions): string[] {
   const directory = stateDirectory ?? (env.STATE_DIRECTORY?.split(':')[0] || USUAL_STATE_DIRECTORY)
   const breadcrumbs = breadcrumbsIn(directory)
@@ -118,7 +122,7 @@ function owedBefore({ env, stateDirectory }: RunOptions): string[] {
   return more > 0 ? [...sentences, `And ${more} more: see the breadcrumbs in ${breadcrumbs.folder}.`] : sentences
 }
 
-/** SIGHUP reloads; SIGTERM and SIGINT have `ending` resolve, and a second one is in a hurry. */
+/** Reloads on SIGHUP until `ending` resolves, then stops the daemon. `hurry` aborts the graceful stop. */
 async function superviseSignals(
   started: Started,
   log: Log,

@@ -1,13 +1,13 @@
 import { runChild } from '../process/run-child.ts'
 
-/** What systemd passes to a service that it waits for or watches: sd_notify(3), sd_watchdog_enabled(3). */
+/** The notification settings that systemd passes to a service. See sd_notify(3) and sd_watchdog_enabled(3). */
 export type ServiceWatchdog = { readonly everyMs: number; readonly socket: string }
 
 const NOTIFY_TIMEOUT_MS = 10_000
-/** Where it only waits for the start: that is said again, should the first word be lost. */
+/** If systemd only waits for readiness, the notification is repeated at this interval in case the first one is lost. */
 const READY_EVERY_MS = 30_000
 
-/** Undefined where nobody outside waits for this process or watches it. */
+/** Reads the notification settings from the environment. Returns undefined if systemd expects no notifications. */
 export function serviceWatchdog(env: NodeJS.ProcessEnv): ServiceWatchdog | undefined {
   const { NOTIFY_SOCKET: socket, WATCHDOG_USEC: microseconds, WATCHDOG_PID: pid } = env
   const everyMs = microseconds === undefined ? READY_EVERY_MS : Number(microseconds) / 3000
@@ -17,9 +17,9 @@ export function serviceWatchdog(env: NodeJS.ProcessEnv): ServiceWatchdog | undef
 }
 
 /**
- * Notifies systemd of the start, and again while `alive` holds. A process whose loop is blocked sends nothing, and
- * systemd restarts it: the one fault that it cannot see itself. Node has no Unix datagram sockets, so `systemd-notify`
- * carries the message. Answers how to stop.
+ * Notifies systemd at startup, and then periodically while `alive` returns true. A process with a blocked event loop
+ * cannot detect that itself, but it stops sending and systemd restarts it. Node has no Unix datagram sockets, so
+ * `systemd-notify` sends the message. Returns a function that stops the notifications.
  */
 export function notifyServiceWatchdog(
   watchdog: ServiceWatchdog,

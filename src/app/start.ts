@@ -25,7 +25,7 @@ import { SystemClock } from './system-clock.ts'
 
 export type StartOptions = {
   readonly load: () => Loaded
-  /** Reads the configuration again while everything goes on. Without it `load` serves, and everything waits. */
+  /** Reads the configuration again in the background. If it is not set, a reload uses `load`, which blocks. */
   readonly loadAgain?: (signal: AbortSignal) => Promise<ReadAgain>
   readonly clock: Clock
   readonly log: Log
@@ -34,7 +34,7 @@ export type StartOptions = {
   readonly onFatal: (sentence: string) => void
 }
 
-/** Why the daemon does not start. `configuration` and `state` need a person; each is one sentence or more. */
+/** The reason why the daemon cannot start. Both codes require an operator to fix something. */
 export type StartRefusal = {
   readonly ok: false
   readonly code: 'configuration' | 'state'
@@ -49,15 +49,15 @@ export type Started = {
   stop(signal: AbortSignal): Promise<void>
 }
 
-/** How often a port that was in use is tried again. */
+/** The interval between attempts to bind a port that was in use. */
 const HTTP_RETRY_MS = 15_000
 
-/** Starts the whole watchdog, or says why not, with nothing left half open. */
+/** Starts the watchdog. If it cannot start, it releases everything that it opened and returns the reason. */
 export async function startDaemon(options: StartOptions): Promise<Started | StartRefusal> {
   const loaded = options.load()
   if (!loaded.ok) return { ok: false, code: 'configuration', sentences: [], problems: loaded.problems }
   const { configuration } = loaded
-  // Nothing to watch is an error, but what an earlier run turned off is turned on before anything else.
+  // An empty configuration is an error, unless an earlier process left outlets off that must be turned on.
   if (hasNothingToDo(configuration) && !breadcrumbsIn(configuration.stateDirectory).owes()) {
     const sentence = 'No hosts are configured, so there is nothing to watch. Add `hosts:` to the file or set HOSTS.'
     return { ok: false, code: 'configuration', sentences: [sentence] }
@@ -90,7 +90,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
   return serve(options, configuration, daemon, store, locked.lock)
 }
 
-/** A dead man's switch and a relay need no hosts. */
+/** Reports whether the configuration is empty. A dead man's switch and a relay do not need any hosts. */
 function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
   return hosts.length === 0 && alerting.expectations.length === 0 && alerting.hooks === undefined
 }
@@ -98,8 +98,8 @@ function hasNothingToDo({ hosts, alerting }: Configuration): boolean {
 const WRONG_PLACE: readonly StoreFailure['code'][] = ['permission', 'read-only', 'not-a-directory']
 
 /**
- * A directory that holds no state and cannot take one is a setting that is wrong: another try does not fix it. One that
- * holds a state was right before: the disk is at fault, and whoever starts us is to try again.
+ * Explains why the state directory is unusable. If it holds no state, the setting is wrong and a retry cannot help. If
+ * it holds a state, the disk is at fault and the supervisor should retry.
  */
 function withoutDirectory({ code, sentence }: StoreFailure, configuration: Configuration): StartRefusal {
   const { stateDirectory } = configuration
@@ -138,8 +138,8 @@ type FoundState = {
 }
 
 /**
- * Rows that cannot be used may hold a budget or a pin, and a state that is gone while breadcrumbs are left held the
- * power operations behind them: as with a corrupt file, a person looks first.
+ * Describes any loss of state, which an operator must review as with a corrupt file. Unreadable rows may have held a
+ * budget or a pin, and breadcrumbs without a state mean that their power operations were lost.
  */
 function lossOf(
   found: FoundState,
@@ -156,7 +156,10 @@ function lossOf(
   return `${found.unreadable.length} rows of the state in ${stateDirectory} could not be used and were set aside.`
 }
 
-/** A disk that is full or dying is watched through; and whatever we owe by a breadcrumb is paid, state or no state. */
+/**
+ * Reports whether the daemon must run without its store, which is the case if the disk is full or failing, or if
+ * breadcrumbs show that outlets are still off.
+ */
 function mustRunWithout(failure: StoreFailure, breadcrumbs: BreadcrumbFolder): boolean {
   if (failure.code === 'full' || failure.code === 'io') return true
   return breadcrumbs.owes()
@@ -196,7 +199,7 @@ function readAgain(loaded: Loaded): ReadAgain {
 
 async function reassemble(loaded: ReadAgain, running: Configuration, clock: Clock): Promise<Reassembled> {
   if (!loaded.ok) return loaded
-  // The port stays as it was opened, and the audit must judge that one. Who may use it changes at once.
+  // The listener keeps its original settings, and the audit must see those. Access rules change immediately.
   const { listen, port, tls } = running.http
   const configuration = {
     ...loaded.configuration,
@@ -215,7 +218,10 @@ async function reassemble(loaded: ReadAgain, running: Configuration, clock: Cloc
   return { ok: true, assembly: await assemble(configuration, clock), note: `The new configuration is in force.${note}` }
 }
 
-/** A face that cannot be served is reported and tried again; it never keeps the watchdog from watching. */
+/**
+ * Starts the HTTP server and the rounds. A port that cannot be opened is reported and retried, and monitoring
+ * continues.
+ */
 async function serve(
   options: StartOptions,
   configuration: Configuration,
@@ -229,7 +235,7 @@ async function serve(
   daemon.watch()
   const access = createAccess({
     stateDirectory: configuration.stateDirectory,
-    // People log in in real time, however fast the clock of a lab runs.
+    // Logins use real time, even if the clock of the lab runs faster.
     clock: new SystemClock(),
     settings: () => daemon.httpSettings(),
     record: (sentence) => daemon.note('operator-asked', sentence),

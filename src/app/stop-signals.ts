@@ -1,12 +1,12 @@
 /**
- * Ctrl-C under `npm start` arrives twice: from the terminal, and passed on by npm. What comes this soon after the first
- * is the same request, and must not cut an orderly stop short.
+ * Under `npm start`, Ctrl-C arrives twice: once from the terminal and once from npm. A signal within this time of the
+ * first counts as the same request, so that it does not abort a graceful stop.
  */
 const SAME_REQUEST_MS = 1_000
 
 /**
- * Calls `first` at the first of these signals and `again` at those that come more than a moment later. Answers how to
- * stop listening.
+ * Calls `first` on the first signal, and `again` on each signal that arrives more than a second later. Returns a
+ * function that removes the handlers.
  */
 export function onStopSignals(
   first: (signal: NodeJS.Signals) => void,

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import type { At } from '../core/time.ts'
 import type { Clock } from '../ports/clock.ts'
 
-/** The kernel's name for this boot; a fixed word where there is none, which makes every restart look like the same boot. */
+/** Returns the kernel's boot ID. If there is none, it returns an ID that is unique to this process. */
 function bootId(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
@@ -12,8 +12,8 @@ function bootId(): string {
 }
 
 /**
- * The machine's own clocks: CLOCK_MONOTONIC (the same for every process of a boot) and the wall clock. In whole
- * milliseconds, so that sums and differences of times are exact wherever they are made.
+ * Reads the wall clock and CLOCK_MONOTONIC, which all processes of one boot share. Times are whole milliseconds, so
+ * that sums and differences are exact.
  */
 export class SystemClock implements Clock {
   readonly pace: number = 1
@@ -37,7 +37,7 @@ export class SystemClock implements Clock {
   }
 }
 
-/** A clock that runs `pace` times as fast as the machine's: for a lab in which minutes pass in seconds. */
+/** A clock that runs `pace` times as fast as real time, so that minutes pass in seconds in the lab. */
 export class PacedClock implements Clock {
   readonly pace: number
   readonly #base: SystemClock
@@ -55,7 +55,7 @@ export class PacedClock implements Clock {
     return {
       wallMs: this.#origin.wallMs + Math.floor(passedMs),
       bootId: real.bootId,
-      // Counted from the machine's zero, so that a restarted lab goes on in the same time.
+      // The time is scaled from the machine's boot, so that it stays continuous when the lab restarts.
       monoMs: Math.floor(real.monoMs * this.pace),
     }
   }

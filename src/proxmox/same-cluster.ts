@@ -8,9 +8,9 @@ export type EndpointStatus = {
 }
 
 /**
- * Endpoints whose answers do not belong to the cluster that the others are of, with a sentence each. The cluster is
- * the one that most of them name, and of equals the one that is configured first. Two clusters may have one name, and
- * even nodes of one name: their members have other addresses.
+ * Finds the endpoints that belong to a different cluster than the rest, and returns an explanation for each. The
+ * majority decides, and a tie goes to the endpoint that is configured first. Member addresses are compared too, because
+ * two clusters can have the same cluster and node names.
  */
 export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<string, string> {
   const groups: EndpointStatus[][] = []
@@ -19,7 +19,7 @@ export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<stri
     if (group === undefined) groups.push([each])
     else group.push(each)
   }
-  // A member whose corosync is down reports no cluster, and must not outvote the other of two nodes.
+  // A member whose corosync is down reports no cluster, and must not outvote the other member of a two-node cluster.
   const named = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
   const [main, ...others] = groups.toSorted((a, b) => b.length - a.length || named(b) - named(a))
   const odd = new Map<string, string>()

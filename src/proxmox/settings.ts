@@ -2,30 +2,36 @@ import type { Revealable } from '../config/secret.ts'
 import type { Pinning } from '../tls/pinning.ts'
 
 export type ProxmoxEndpoint = {
-  /** `https://10.0.0.1:8006`: one node's own address, not one that several nodes share. */
+  /** The address of a single node, such as `https://10.0.0.1:8006`. It must not be shared by several nodes. */
   readonly url: string
-  /** The name that the node should have. Where another node answers, that is said and its data left out. */
+  /** The expected node name. If a different node responds, the mismatch is reported and its data is ignored. */
   readonly node?: string
-  /** In place of what the cluster has. */
+  /** Overrides the TLS settings of the cluster. */
   readonly tls?: Pinning
 }
 
 export type ProxmoxAuth =
-  /** `id`: `user@realm!name`. The secret is the part behind `=`; the whole `user@realm!name=secret` is taken, too. */
+  /**
+   * `id` has the form `user@realm!name`. The secret is either the part after `=` or the whole `user@realm!name=secret`.
+   */
   | { readonly kind: 'token'; readonly id: string; readonly secret: Revealable }
-  /** `username`: `user@realm`. A user with a second factor cannot log in like this. */
+  /** `username` has the form `user@realm`. This method does not work for a user with two-factor authentication. */
   | { readonly kind: 'ticket'; readonly username: string; readonly password: Revealable }
 
-/** One Proxmox cluster. Only nodes with an endpoint are asked; other members are listed by `endpoints()`. */
+/**
+ * The settings of one Proxmox cluster. Only nodes with an endpoint are polled, but `endpoints()` lists the others too.
+ */
 export type ProxmoxSettings = {
-  /** Our name for it, as hosts carry it. */
+  /** The name by which hosts refer to the cluster in the configuration. */
   readonly cluster: string
   readonly endpoints: readonly ProxmoxEndpoint[]
   readonly auth: ProxmoxAuth
-  /** Whom to believe; without it the usual authorities, which do not know what Proxmox makes itself. */
+  /**
+   * The CA or fingerprint to trust. The default is the system's CAs, which reject Proxmox's self-signed certificates.
+   */
   readonly tls?: Pinning
-  /** Between two looks at what changes fast. */
+  /** The poll interval for data that changes quickly. */
   readonly pollMs: number
-  /** For one call, from its start to the last byte. */
+  /** The timeout for one call, from its start to the last byte of the response. */
   readonly timeoutMs: number
 }

@@ -5,9 +5,9 @@ import type { EndpointPoller } from './polling/endpoint-poller.ts'
 import { strangers } from './same-cluster.ts'
 
 export type Standing = {
-  /** Those whose answers are not of this cluster, with why. */
+  /** The endpoints that belong to a different cluster, each with the reason. */
   readonly odd: ReadonlyMap<EndpointPoller, ReadError>
-  /** Of each node the endpoint that speaks for it; others of the same node wait for it to fail. */
+  /** The active endpoint of each node. Other endpoints of the same node are used only if it fails. */
   readonly speakers: ReadonlyMap<string, EndpointPoller>
 }
 
@@ -36,12 +36,12 @@ export function standingOf(pollers: readonly EndpointPoller[]): Standing {
   return { odd, speakers }
 }
 
-/** A view that old is no ground to prefer its node. */
+/** A node whose status is older than this many polls is no longer preferred for having quorum. */
 const FRESH_POLLS = 2.5
 
 /**
- * Whom to ask for what is the same everywhere: whoever was asked before as long as it has quorum, else the first that
- * has. Where none has, one that answers: better its word than none.
+ * Chooses the endpoint that polls the cluster-wide sections. It keeps the previous choice while that has quorum, and
+ * otherwise takes the first with quorum. If none has quorum, any responding endpoint is used.
  */
 export function askedOnce(
   { speakers }: Standing,
@@ -83,7 +83,7 @@ function viewOf(node: string, poller: EndpointPoller): NodeView {
   }
 }
 
-/** Each endpoint, and members of the cluster that have none. */
+/** Returns the state of each endpoint, followed by the cluster members that have no endpoint. */
 export function endpointsOf(pollers: readonly EndpointPoller[], standing: Standing): readonly EndpointState[] {
   const states = pollers.map((poller): EndpointState => {
     const error = standing.odd.get(poller) ?? poller.errors.status
@@ -97,7 +97,10 @@ export function endpointsOf(pollers: readonly EndpointPoller[], standing: Standi
   return [...states, ...withoutEndpoint(pollers, standing)]
 }
 
-/** Reported only once each endpoint has said which node it is: until then one of them may be the missing one's. */
+/**
+ * Lists the members without an endpoint. The list is empty until every endpoint is identified, because an unidentified
+ * one could belong to any member.
+ */
 function withoutEndpoint(pollers: readonly EndpointPoller[], standing: Standing): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()

@@ -28,14 +28,14 @@ import { askedOnce, endpointsOf, type Standing, standingOf, viewsOf } from './vi
 
 export type WatchParts = {
   readonly clock: Clock
-  /** 0 to 1: so that the nodes are not asked all at once. */
+  /** Returns a random number from 0 to 1, which is used to avoid polling all nodes at the same time. */
   readonly random: () => number
 }
 
-/** Calls at a time over all endpoints: never so few that some that hang could keep the others waiting. */
+/** The cluster's concurrency limit grows with its endpoints, so that hanging endpoints cannot block the others. */
 const CALLS_PER_ENDPOINT = 4
 
-/** Begins to watch a cluster at once. Nothing of it is left after `close`. */
+/** Starts polling a cluster immediately. `close` stops all polling and releases the connections. */
 export function watchCluster(settings: ProxmoxSettings, parts: WatchParts): WritableCluster {
   const watch = new Watch(settings, parts)
   watch.start()
@@ -162,7 +162,7 @@ class Watch implements WritableCluster {
   }
 
   #wanted(poller: EndpointPoller): { readonly all: boolean; readonly once: boolean } {
-    // As of this very moment: the answer that the poller has just read may have changed where it stands.
+    // The roles are recomputed, because the response that the poller has just received may have changed them.
     this.#standing = standingOf(this.#pollers)
     this.#askedOnce = askedOnce(this.#standing, this.#askedOnce, this.#clock.now(), this.pollMs)
     const speaks = poller.node !== undefined && this.#standing.speakers.get(poller.node) === poller
@@ -181,7 +181,10 @@ class Watch implements WritableCluster {
     return outcome.ok ? outcome : failure(outcome.code, outcome.sentence)
   }
 
-  /** The node's own endpoint, then those that have quorum, then those that answer, then the rest. */
+  /**
+   * Orders the endpoints by preference. Responding endpoints come first, led by the node's own and then by those with
+   * quorum.
+   */
   #inOrder(node: string | undefined): readonly Endpoint[] {
     const { odd } = this.#stand()
     const rank = (poller: EndpointPoller) => {

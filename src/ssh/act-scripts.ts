@@ -1,6 +1,6 @@
 import type { NodeAct } from '../ports/node-shell.ts'
 
-/** Says why not, and touches nothing. */
+/** The common start of each script. `refuse` prints a reason and exits without making changes. */
 const BEGIN = `set -u
 LC_ALL=C
 PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -12,15 +12,15 @@ refuse() { echo "refused $1"; exit 3; }
 const HOLDERS = `find /proc/[0-9]*/fd -maxdepth 1 -lname '/dev/watchdog*' -printf '%h\\n' 2>/dev/null`
 
 /**
- * What is done on a node: fixed text, with nothing from outside in it. What was true when it was decided is asked again
- * in the same breath as it is done. None opens a watchdog device.
+ * The scripts that change a node. They are fixed text without external input, and none opens a watchdog device. Each
+ * checks its preconditions again immediately before it acts.
  */
 export const ACT_SCRIPTS: Readonly<Record<NodeAct, string>> = {
   'mask-mux': `${BEGIN}
 systemctl mask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not mask watchdog-mux'
 echo done
 `,
-  // SIGTERM without clients: watchdog-mux writes the magic word and closes the device, which then stands still.
+  // If it receives SIGTERM while it has no clients, watchdog-mux does a magic close, which stops the timer.
   'stop-mux': `${BEGIN}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ -e /run/watchdog-mux.active ] && refuse 'clients are connected to watchdog-mux: stopping it now would reset the node'
@@ -48,7 +48,7 @@ echo done
 systemctl unmask watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not unmask watchdog-mux'
 echo done
 `,
-  // A marker that a dead watchdog-mux left behind makes the new one end at once.
+  // A marker left behind by a crashed watchdog-mux makes a new one exit immediately.
   'start-mux': `${BEGIN}
 pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 [ "\${pid:-0}" -gt 0 ] && { echo done; exit 0; }
@@ -56,7 +56,7 @@ pid=$(systemctl show -p MainPID --value watchdog-mux.service 2>/dev/null)
 systemctl start watchdog-mux.service >/dev/null 2>&1 || refuse 'systemd could not start watchdog-mux'
 echo done
 `,
-  // Guests that are left are stopped by Proxmox itself on the way down.
+  // Proxmox itself stops any remaining guests during the shutdown.
   'shut-down': `${BEGIN}
 systemctl --no-block poweroff >/dev/null 2>&1 || refuse 'systemctl poweroff failed'
 echo done

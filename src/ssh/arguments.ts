@@ -3,8 +3,9 @@ import type { SshSettings } from './settings.ts'
 const CONNECT_S = 8
 
 /**
- * The arguments of ssh(1). Nobody's configuration is read and nothing is asked; a host that is not known yet is taken
- * once, one whose key changed is refused. The remote command is a literal: what is to be done comes on standard input.
+ * Returns the arguments for ssh(1), which then reads no configuration file and never prompts. An unknown host key is
+ * accepted on first use, and a changed key is rejected. The remote command is fixed, and the script is sent on standard
+ * input.
  */
 export function sshArguments({ user, port, keyFile, knownHostsFile }: SshSettings, address: string): readonly string[] {
   const options = [
@@ -29,7 +30,7 @@ export function sshArguments({ user, port, keyFile, knownHostsFile }: SshSetting
     'RequestTTY=no',
     'LogLevel=ERROR',
   ]
-  // `-F /dev/null`: a ProxyCommand of somebody's own would be run. `--`: an address is never an option.
+  // `-F /dev/null` keeps a user's ProxyCommand from running, and `--` keeps the address from being parsed as an option.
   return [
     '-F',
     '/dev/null',
@@ -44,12 +45,14 @@ export function sshArguments({ user, port, keyFile, knownHostsFile }: SshSetting
   ]
 }
 
-/** Quoted as ssh_config(5) reads it; `%` begins a token there, and `\` and `"` end a quotation. */
+/** Quotes a path for ssh_config(5), in which `%` starts a token and `\` and `"` must be escaped. */
 function pathValue(path: string): string {
   return `"${path.replaceAll('%', '%%').replaceAll('\\', '\\\\').replaceAll('"', '\\"')}"`
 }
 
-/** A name or an address as DNS and the kernel know them, never an option or a user in disguise. */
+/**
+ * Reports whether a string is a plain host name or IP address, which ssh cannot mistake for an option or a user name.
+ */
 export function isAddress(address: string): boolean {
   return /^[A-Za-z0-9:][A-Za-z0-9.:_%-]*$/.test(address) && address.length <= 253
 }

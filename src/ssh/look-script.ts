@@ -1,6 +1,6 @@
 /**
- * Reads what could reset a node, as `parseInside` takes it. It must not open /dev/watchdog: whoever opens the device and
- * closes it again without the magic word has the node reset. `find -lname` and `[ -e ]` only ask for names.
+ * This script reports everything that could reset a node. It must not open /dev/watchdog, because closing the device
+ * without the magic character resets the node. `find -lname` and `[ -e ]` do not open files.
  */
 export const LOOK_SCRIPT = `set -u
 LC_ALL=C

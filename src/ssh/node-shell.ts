@@ -7,21 +7,21 @@ import { addressOf, runScript, unexpectedOutput } from './run-script.ts'
 import type { SshSettings } from './settings.ts'
 
 export type ShellParts = {
-  /** Of OpenSSH: a path, or a name in the PATH. */
+  /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly timeoutMs?: number
 }
 
 const LOOK_MS = 20_000
-/** systemd itself gives a unit 90 s to stop. */
+/** The timeout must exceed the 90 s that systemd gives a unit to stop. */
 const ACT_MS = 120_000
 
-/** OpenSSH as a supervised child: one connection a question. */
+/** Creates a shell that runs OpenSSH as a child process, with one connection per command. */
 export function createNodeShell(cluster: string, settings: SshSettings, parts: ShellParts = {}): WritableShell {
   return new Shell(cluster, settings, parts)
 }
 
-/** SSH knows addresses by the names of hosts, while the callers of a shell name nodes. */
+/** Wraps a shell so that it accepts node names, because SSH addresses are keyed by host name. */
 export function byNodeName(shell: WritableShell, hostOf: (node: string) => string | undefined): WritableShell {
   const nameOf = (node: string) => hostOf(node) ?? `node ${node}`
   return {

@@ -10,7 +10,7 @@ import type { SshSettings } from './settings.ts'
 export type ScriptOptions = {
   readonly timeoutMs: number
   readonly signal?: AbortSignal
-  /** Of OpenSSH: a path, or a name in the PATH. */
+  /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly maxOutputBytes?: number
 }
@@ -85,18 +85,18 @@ function failureOf(node: string, address: string, outcome: ChildOutcome, timeout
   return { ok: false, code: 'failed', sentence, mayHaveHappened: true }
 }
 
-/** For a script that ended well without printing what it should have. */
+/** Returns the failure for a script that succeeded without printing the expected output. */
 export function unexpectedOutput(node: string): ShellFailure {
   const sentence = `Unexpected SSH output from ${node}. Check whether its login shell prints anything.`
   return { ok: false, code: 'malformed-answer', sentence, mayHaveHappened: true }
 }
 
-/** ssh does not make the folder, and would take an unknown host again each time. */
+/** Creates the directory of the known hosts file. ssh does not create it, and would treat the host as new each time. */
 function keepKnownHosts(file: string): string | undefined {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
     const { uid, gid } = statSync(dirname(file))
-    // A command run with sudo must not leave a file that the service cannot add to.
+    // A command run with sudo must not leave behind a file that the service cannot append to.
     if (process.getuid?.() === 0 && uid !== 0 && !existsSync(file)) {
       const made = openSync(file, 'wx', 0o600)
       fchownSync(made, uid, gid)
@@ -109,7 +109,7 @@ function keepKnownHosts(file: string): string | undefined {
   }
 }
 
-/** From outside: the last words, on one line, of bounded length. */
+/** Reduces untrusted output to its last 300 characters on a single line. */
 function plain(text: string): string {
   return text
     .replaceAll(/[\p{Cc}\p{Cf}\s]+/gu, ' ')
@@ -118,7 +118,7 @@ function plain(text: string): string {
     .slice(-300)
 }
 
-/** Words of OpenSSH 8 to 10 on standard error, with LC_ALL=C. */
+/** The error messages that OpenSSH 8 to 10 prints with LC_ALL=C. */
 const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   [
     /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed/i,
@@ -138,10 +138,10 @@ const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   ],
 ]
 
-/** ssh ends with 255 for all that is its own. `place`: the node with its address. */
+/** Classifies exit status 255, which ssh uses for all of its own errors. `place` is the node name with its address. */
 function connectionTrouble(place: string, words: string): ShellFailure {
   for (const [pattern, code, sentence] of KNOWN) {
-    // A connection may also break in the middle of what was asked.
+    // A connection can also break while the script is running, so the script may have taken effect.
     if (pattern.test(words)) {
       const detail = code === 'unreachable' && words !== '' ? ` (${words})` : ''
       return { ok: false, code, sentence: `${place} ${sentence}${detail}.`, mayHaveHappened: code === 'unreachable' }

@@ -1,12 +1,15 @@
-/** How the nodes of one cluster are reached by SSH. */
+/** The SSH settings for the nodes of one cluster. */
 export type SshSettings = {
-  /** root, or somebody who may do without a password what the scripts do: nothing is asked. */
+  /** The login user. It must be root or be able to run the scripts without a password, because ssh never prompts. */
   readonly user: string
   readonly port: number
-  /** Absolute; a private key without a passphrase, readable by the watchdog alone. */
+  /** The absolute path of a private key that has no passphrase and is readable only by the watchdog. */
   readonly keyFile: string
-  /** Absolute; kept in the state directory. A key that is not known yet is taken, one that has changed is not. */
+  /**
+   * The absolute path of the known hosts file in the state directory. New keys are accepted, and changed keys are
+   * rejected.
+   */
   readonly knownHostsFile: string
-  /** Address by the name of the node. */
+  /** The address of each node, keyed by name. */
   readonly addresses: Readonly<Record<string, string>>
 }

@@ -9,10 +9,10 @@ type AccessParts = Pick<LoginParts, 'clock' | 'log'> & {
   readonly record: Access['record']
 }
 
-/** Long enough for a `users` command to commit, and too short to matter to a round. */
+/** This wait is long enough for a `users` command to commit, and too short to delay a probe round. */
 const STORE_WAIT_MS = 50
 
-/** Nothing about logins is loaded or opened until a request needs it. */
+/** Creates the access control of the HTTP server. The login code and its store are loaded on first use. */
 export function createAccess(parts: AccessParts): Access & { close(): void } {
   let logins: Promise<Logins> | undefined
   let store: AccountStore | undefined

@@ -8,7 +8,7 @@ import { failureOf, type StoreResult } from '../../store/failure.ts'
 
 export const MIN_PASSWORD_LENGTH = 8
 export const MAX_PASSWORD_LENGTH = 1024
-/** With its prefix it fits into the `by` of an order. */
+/** An account name must be short enough to fit, with its prefix, into the `by` field of an order. */
 const NAME = /^[A-Za-z0-9][\w.@-]{0,47}$/
 const STORE_WAIT_MS = 5_000
 
@@ -18,14 +18,14 @@ export async function addUser(directory: string, { password, ...user }: Named & 
   return checkPassword(password) ?? add(directory, { ...user, kind: 'user', hash: await hashPassword(password) })
 }
 
-/** The token itself is known only to the caller. */
+/** Creates a token and returns it. Only its hash is stored. */
 export function addToken(directory: string, named: Named & Pick<Account, 'expiresMs'>): StoreResult<{ token: string }> {
   const token = TOKEN_PREFIX + randomSecret()
   const added = add(directory, { ...named, kind: 'token', hash: digest(token) })
   return added.ok ? { ok: true, token } : added
 }
 
-/** The user's sessions end with the old password. */
+/** Changes a user's password and ends that user's sessions. */
 export async function setPassword(directory: string, name: string, password: string): Promise<StoreResult> {
   const refused = checkPassword(password)
   if (refused !== undefined) return refused
@@ -69,8 +69,8 @@ function checkPassword(password: string) {
 }
 
 /**
- * Root works as the owner of the directory: the service must be able to open what is created there, and a link that it
- * put there must not lead root anywhere else.
+ * Runs `use` on the account store. Root first switches to the owner of the directory, so that the service can open the
+ * files that are created, and a symlink planted by the service cannot redirect root elsewhere.
  */
 function withAccounts<Value>(directory: string, use: (store: AccountFile) => StoreResult<Value>): StoreResult<Value> {
   const store = new AccountFile(directory, STORE_WAIT_MS)

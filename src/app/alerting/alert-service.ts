@@ -27,14 +27,14 @@ export type AlertServiceParts = {
   /** The base address of the page, to which notifications link. */
   readonly pageUrl?: string
   readonly reminds?: AlertPathParts['reminds']
-  /** Feeds the core. */
+  /** Sends an input to the core. */
   readonly feed: (input: Input) => void
   readonly state: () => State
   readonly health: () => { readonly lostRounds: number; readonly storeOk: boolean }
   readonly log: (level: LogLevel, sentence: string) => void
 }
 
-/** Everything through which alerts and heartbeats leave. */
+/** The clients that send alerts and heartbeats. */
 export type Senders = {
   readonly channels: Channels
   readonly heartbeats: readonly HeartbeatOut[]
@@ -52,10 +52,10 @@ export async function loadSenders(configuration: AlertingConfiguration, pace: nu
   return { channels, heartbeats, peer }
 }
 
-/** How often the dead letters are counted, so that an alert about them ends with them. */
+/** The interval at which dead letters are counted, so that their alert resolves once they are gone. */
 const COUNT_LETTERS_MS = 60_000
 
-/** The alert path and the heartbeats, wired up from the configuration and again at each reload. */
+/** Builds the alert path and the heartbeats from the configuration, and updates them on each reload. */
 export class AlertService {
   readonly path: AlertPath
   readonly #parts: AlertServiceParts
@@ -129,7 +129,7 @@ export class AlertService {
     return this.#gate
   }
 
-  /** What the core decided to report was put into the inbox, or could not be. */
+  /** Handles the alerts that the core raised. If they could not be committed to the inbox, they are sent directly. */
   take(incoming: readonly Incoming[], committed: boolean): void {
     if (committed) this.path.wake()
     else this.path.notifyDirectly(incoming)
@@ -163,7 +163,10 @@ export class AlertService {
     this.healthMayHaveChanged()
   }
 
-  /** Also those from before a restart: of these the path has said nothing. */
+  /**
+   * Tracks which channels have dead letters, including letters from before a restart, which the alert path does not
+   * report.
+   */
   #countLetters(): void {
     for (const { channel, dead } of this.path.status().channels) {
       if (dead > 0) this.#withLetters.add(channel)
@@ -172,7 +175,7 @@ export class AlertService {
   }
 }
 
-/** The part of the alert path that a reload replaces. */
+/** Returns the settings of the alert path that a reload replaces. */
 function pathSettings(configuration: AlertingConfiguration, { channels, peer }: Senders, pageUrl: string | undefined) {
   const { notifiers, policies } = channels
   return {
@@ -189,7 +192,7 @@ function senderOf({ alerts }: AlertingConfiguration): string {
   return alerts.sender ?? hostname()
 }
 
-/** Undefined where drills are not wanted, or would have nothing to go through. */
+/** Returns the drill settings, or undefined if drills are disabled or no channel is configured. */
 function drillOf({ alerts, channels }: AlertingConfiguration): DrillSettings | undefined {
   return alerts.drill.everyMs === 0 || channels.length === 0 ? undefined : alerts.drill
 }

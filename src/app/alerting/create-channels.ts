@@ -8,10 +8,10 @@ import { driverOfUrl, UrlNotifier } from './url-notifier.ts'
 
 export type Channels = { readonly notifiers: readonly Notifier[]; readonly policies: readonly ChannelPolicy[] }
 
-/** For a URL that cannot be read yet: slow enough for any service. */
+/** This rate is slow enough for any service. It applies to a channel whose URL cannot be read yet. */
 const CAREFUL: Rate = { burst: 1, refillMs: 5_000 }
 
-/** The channels that a configuration describes. Nothing is sent yet. `pace` is that of the clock of the alert path. */
+/** Creates the configured channels without sending anything. `pace` is the speed of the alert path's clock. */
 export async function createChannels(configured: readonly ChannelConfiguration[], pace: number): Promise<Channels> {
   const created = await Promise.all(configured.map(create))
   return {
@@ -50,7 +50,7 @@ function policyOf(channel: ChannelConfiguration, known: Known): ChannelPolicy {
   }
 }
 
-/** Services wait in real time: on a clock that runs faster, what they ask us to wait is longer by as much. */
+/** Scales the retry delays of a notifier by `pace`, because remote services measure them in real time. */
 export function pacedNotifier(notifier: Notifier, pace: number): Notifier {
   return pace === 1 ? notifier : new PacedNotifier(notifier, pace)
 }

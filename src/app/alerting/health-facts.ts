@@ -7,18 +7,18 @@ import { type AlertingStatus, configuredChannels } from '../../ports/alerting.ts
 export type HealthSources = {
   readonly state: State
   readonly now: At
-  /** Rounds in a row that could not begin. */
+  /** The number of consecutive rounds that could not start. */
   readonly lostRounds: number
   readonly storeOk: boolean
   readonly status: AlertingStatus
   readonly waiting: ReturnType<AlertStore['oldestWaiting']>
-  /** Zero: drills are not configured. */
+  /** The interval between drills, or 0 if drills are not configured. */
   readonly drillEveryMs: number
-  /** By the wall clock. */
+  /** The wall-clock time since which drills have been enabled. */
   readonly drillsSinceMs: number
 }
 
-/** What is known of ourselves, all of it on the monotonic clock. */
+/** Collects the facts about the watchdog's own health, with all times converted to the monotonic clock. */
 export function healthFacts(sources: HealthSources): HealthFacts {
   const { state, now, lostRounds, storeOk, status, waiting, drillEveryMs, drillsSinceMs } = sources
   const mono = (wallMs: number) => now.monoMs - Math.max(0, now.wallMs - wallMs)

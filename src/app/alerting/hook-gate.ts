@@ -6,8 +6,8 @@ import type { HookGate } from '../../ports/alerting.ts'
 const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024
 
 /**
- * Who may hand alerts in. Secrets are read at each look, so that a rotated file takes effect; one that cannot be read
- * lets nobody in. Comparisons take the same time whatever is shown.
+ * Returns the authentication checks for incoming alerts. Secrets are read on each request, so that a rotated file takes
+ * effect, and an unreadable secret rejects every request. All comparisons run in constant time.
  */
 export function hookGate({ hooks, relay, expectations }: AlertingConfiguration): HookGate {
   const own = new Map(expectations.flatMap(({ name, token }) => (token === undefined ? [] : [[name, token] as const])))
@@ -59,7 +59,7 @@ function isSame(shown: string | undefined, secret: Revealable): boolean {
   }
 }
 
-/** Of digests, since the comparison itself takes only texts of one length. */
+/** Compares the digests of two strings, because `timingSafeEqual` requires inputs of equal length. */
 function same(shown: string, wanted: string): boolean {
   return timingSafeEqual(digest(shown), digest(wanted))
 }

@@ -1,8 +1,8 @@
 import { dayOf } from '../../core/updates/windows.ts'
 
-/** The zone of this machine; undefined where that is UTC, which messages then say. */
+/** Returns the time zone of this machine, or undefined if it is UTC. */
 export function ownTimeZone(): string | undefined {
-  // The first use of Intl costs 8 MB of ICU data, which a machine on UTC is spared.
+  // The first use of Intl loads 8 MB of ICU data, so a machine on UTC avoids it.
   const year = new Date().getUTCFullYear()
   if ([0, 6].every((month) => new Date(year, month).getTimezoneOffset() === 0)) return undefined
   return new Intl.DateTimeFormat().resolvedOptions().timeZone
@@ -10,7 +10,7 @@ export function ownTimeZone(): string | undefined {
 
 const formats = new Map<string, Intl.DateTimeFormat>()
 
-/** Minutes since midnight in a zone, from 0 to 1439; UTC where it is missing. */
+/** Returns the minutes since midnight (0 to 1439) in the given time zone, which defaults to UTC. */
 export function minuteOfDay(wallMs: number, timeZone: string | undefined): number {
   if (timeZone === undefined) return Math.floor(wallMs / 60_000) % (24 * 60)
   let format = formats.get(timeZone)
@@ -22,7 +22,7 @@ export function minuteOfDay(wallMs: number, timeZone: string | undefined): numbe
   return hours * 60 + minutes
 }
 
-/** Minutes since Monday 00:00 in a zone; UTC where it is missing. */
+/** Returns the minutes since Monday 00:00 in the given time zone, which defaults to UTC. */
 export function minuteOfWeek(wallMs: number, timeZone: string | undefined): number {
   const date = new Date(wallMs)
   const day =

@@ -4,7 +4,7 @@ import type { AlertObservation } from '../../engine/alerting/parts.ts'
 
 type Meaning = { readonly name: ObservedName; readonly holds: boolean }
 
-/** What the alert path notices about itself, as a watchdog alert that begins or ends. */
+/** Maps each observation of the alert path to the watchdog alert that it fires or resolves. */
 const MEANINGS: Readonly<Partial<Record<AlertObservation['code'], Meaning>>> = {
   'channel-failing': { name: 'WatchdogChannelFailing', holds: true },
   'channel-works': { name: 'WatchdogChannelFailing', holds: false },
@@ -16,14 +16,14 @@ const MEANINGS: Readonly<Partial<Record<AlertObservation['code'], Meaning>>> = {
   'drill-passed': { name: 'WatchdogDrillFailed', holds: false },
 }
 
-/** Undefined for what is logged and no alert. */
+/** Converts an observation to an input of the core. Returns undefined if the observation is only logged. */
 export function observedInput({ code, sentence, channel }: AlertObservation): Input | undefined {
   const meaning = MEANINGS[code]
   if (meaning === undefined) return undefined
   return { kind: 'observed', ...meaning, subject: channel ?? '', sentence }
 }
 
-/** No dead letter is left in a channel: the alert about them resolves. */
+/** Returns the input that resolves the dead-letter alert of a channel. */
 export function lettersGone(channel: string): Input {
   const sentence = `${channel} has no dead letters left.`
   return { kind: 'observed', name: 'WatchdogDeadLetters', subject: channel, holds: false, sentence }

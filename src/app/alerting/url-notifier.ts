@@ -6,7 +6,7 @@ import { REGISTRIES } from '../registry.ts'
 
 type UrlFailure = CodedFailure<'secret-missing' | 'rejected'>
 
-/** The integration that a short URL means. The sentence says what is wrong with it and holds nothing of it. */
+/** Returns the driver for the scheme of a channel URL. Error messages never include the URL, which is a secret. */
 export function driverOfUrl(secret: Revealable): Result<{ driver: ChannelDriver; url: URL }, UrlFailure> {
   let text: string
   try {
@@ -26,21 +26,21 @@ export function driverOfUrl(secret: Revealable): Result<{ driver: ChannelDriver;
   return { ok: true, driver, url }
 }
 
-/** What is wrong with a short URL, for `config check`; undefined where a channel can be made of it. */
+/** Returns the problem with a channel URL for `config check`, or undefined if the URL is usable. */
 export function troubleWithUrl(secret: Revealable): string | undefined {
   const read = readUrl(secret)
   return read.ok ? undefined : read.sentence
 }
 
-/** The settings that a short URL stands for. */
+/** Returns the channel settings that a URL encodes, or undefined if it is unusable. */
 export function settingsOfUrl(secret: Revealable): unknown {
   const read = readUrl(secret)
   return read.ok ? read.settings : undefined
 }
 
 /**
- * A channel written as one URL. The URL is a secret, so it is read when it is needed: one that is missing or wrong at
- * the start works as soon as it is put right, and until then the messages wait.
+ * A channel that is configured as a single URL. The URL is a secret and is read on demand. If it is missing or invalid
+ * at startup, messages stay queued until it is fixed.
  */
 export class UrlNotifier implements Notifier {
   readonly name: string

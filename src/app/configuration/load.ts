@@ -7,14 +7,14 @@ import { readConfigurationFile } from './read-file.ts'
 import { addServiceEnvironment } from './service.ts'
 
 export type LoadOptions = {
-  /** `--config`. Missing: PROXMOX_WATCHDOG_CONFIG, else the first of the usual places that exists. */
+  /** The value of `--config`. It defaults to PROXMOX_WATCHDOG_CONFIG, then to the first standard path that exists. */
   readonly file?: string
-  /** Instead of the content of `file`, which then only names it. */
+  /** If set, this text is parsed instead of the file, and `file` is used only as its name. */
   readonly text?: string
   readonly env: Environment
 }
 
-/** Finds, reads and loads the configuration, file and environment together. Everything wrong with it at once. */
+/** Loads the configuration from the file and the environment, and reports all problems at once. */
 export function loadConfiguration({ file, text, env }: LoadOptions): Loaded {
   if (text !== undefined) return load({ file, text, env }, REGISTRIES)
   const located = locateFile(file, env, existsSync)

@@ -7,7 +7,7 @@ import { formatProblem, type Problem } from '../../config/problem.ts'
 import { Secret } from '../../config/secret.ts'
 import type { Result } from '../../core/result.ts'
 
-/** A configuration that was read while others went on with their work. */
+/** The result of reading the configuration in the background. */
 export type ReadAgain = Result<{ configuration: Configuration }>
 
 type Answer = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
@@ -15,15 +15,15 @@ type Answer = { readonly addedEnv: Readonly<Record<string, string>> } & Result<{
   secrets: readonly Path[]
 }>
 
-/** 20,000 hosts take half a minute on a small machine. */
+/** Reading 20,000 hosts takes half a minute on a small machine. */
 const MAX_READ_MS = 300_000
-/** 20,000 hosts with two supplies each take half of it. */
+/** Reading 20,000 hosts with two power supplies each takes half of this heap. */
 const MAX_HEAP_MIB = 1_024
 const MAX_PROBLEMS = 8
 const MAX_PROBLEM_CHARACTERS = 400
 
 const PROGRAM = fileURLToPath(new URL('./reading.ts', import.meta.url))
-/** It is in a hurry and does not last: room for the young in place of frequent collections. */
+/** The child process is short-lived, so it gets a large young generation to avoid frequent garbage collections. */
 const NODE_FLAGS = [
   '--disable-warning=ExperimentalWarning',
   `--max-old-space-size=${MAX_HEAP_MIB}`,
@@ -31,8 +31,8 @@ const NODE_FLAGS = [
 ]
 
 /**
- * Finds and reads the configuration in a process of its own: whatever is in the file, and wherever it lies, no round waits
- * for it, and the memory that it takes is given back. What the environment file of the service adds is added to `env`.
+ * Reads the configuration in a child process, so that a large or slow file never delays a round and its memory is
+ * released afterwards. Variables from the service's environment file are added to `env`.
  */
 export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<ReadAgain> {
   const { promise, resolve } = Promise.withResolvers<ReadAgain>()
@@ -64,7 +64,10 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
   })
 }
 
-/** What the reading process says. Only what is plain crosses over: secrets go as references, with their places. */
+/**
+ * Builds the reply of the child process. Only plain data can cross the IPC channel, so secrets are sent as references
+ * together with their paths.
+ */
 export function answerOf(loaded: Loaded, before: ReadonlySet<string>, env: NodeJS.ProcessEnv): Answer {
   const added = Object.entries(env).filter((entry): entry is [string, string] => !before.has(entry[0]))
   const addedEnv = Object.fromEntries(added)
@@ -78,7 +81,7 @@ export function takeAnswer(answer: Answer): ReadAgain {
   return { ok: true, configuration: withSecrets(answer.configuration, answer.secrets) }
 }
 
-/** For one sentence in the log: a hopeless file has a problem a line. */
+/** Shortens a list of problems to fit one log message, because a badly broken file has a problem on every line. */
 export function briefly(problems: readonly Problem[]): string {
   const sentences = problems.slice(0, MAX_PROBLEMS).map((problem) => {
     const sentence = formatProblem(problem)
@@ -96,7 +99,7 @@ function placesOfSecrets(value: unknown, path: Path): Path[] {
   return Object.entries(value).flatMap(([key, inner]) => placesOfSecrets(inner, [...path, key]))
 }
 
-/** Makes secrets again of what arrived as plain data. */
+/** Restores the Secret objects that arrived as plain data. */
 function withSecrets(configuration: Configuration, places: readonly Path[]): Configuration {
   for (const place of places) {
     let holder = configuration as unknown as Record<string, unknown>

@@ -2,7 +2,7 @@ import { configurationText, type SavedText } from '../../config/saved-text.ts'
 import { MAX_FILE_BYTES, tooLarge } from '../../config/yaml/document.ts'
 import { readWithin } from '../../process/read-within.ts'
 
-/** For a pipe, such as that of `--config <(sops -d ...)`. */
+/** The timeout for reading from a pipe, as in `--config <(sops -d ...)`. */
 const PIPE_WAIT_MS = 30_000
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -14,7 +14,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ETIMEDOUT: `it is a pipe, and nothing came out of it within ${PIPE_WAIT_MS / 1000} s`,
 }
 
-/** The text of a file, no more of it than a configuration can have. Never throws. */
+/** Reads a configuration file, up to the maximum size. It never throws. */
 export function readConfigurationFile(file: string): SavedText {
   try {
     return configurationText(readWithin(file, MAX_FILE_BYTES, PIPE_WAIT_MS))

@@ -2,19 +2,19 @@ import { writeFileSync } from 'node:fs'
 import { loadConfiguration } from './load.ts'
 import { answerOf } from './read-apart.ts'
 
-// The process that `readApart` starts: it reads one configuration, hands it over, and is gone with all that it took.
+// This child process reads the configuration once, sends it to the daemon and exits.
 
-/** If memory runs short it is this process that goes, and not the watchdog. */
+/** Makes the OOM killer choose this process rather than the watchdog. */
 function goFirst(): void {
   try {
     writeFileSync('/proc/self/oom_score_adj', '900')
   } catch {
-    // Not everywhere there, and only a courtesy.
+    // This is best effort, because not every system has the file.
   }
 }
 
 goFirst()
-// A terminal that is closed signals every process; only the watchdog has a use for it.
+// Closing a terminal sends SIGHUP to every process, but only the daemon should handle it.
 process.on('SIGHUP', () => undefined)
 process.on('disconnect', () => process.exit())
 

@@ -4,13 +4,13 @@ import { dirname, resolve } from 'node:path'
 import { SERVICE_FILE } from '../../config/locate.ts'
 import { decodeText } from '../../config/saved-text.ts'
 
-/** The rest of what deploy/systemd/proxmox-watchdog.service names. */
+/** These values must match deploy/systemd/proxmox-watchdog.service. */
 const SERVICE_USER = 'proxmox-watchdog'
 const SERVICE_ENVIRONMENT = '/etc/proxmox-watchdog/environment'
 
 /**
- * Whoever asks about the file of the service is to see what the service sees: variables of its environment file are added
- * to `env` where this user may read them. What is set already counts.
+ * If `file` is the service's configuration, adds the variables of the service's environment file to `env`, so that
+ * commands see the same settings as the service. Existing variables take precedence, and an unreadable file is ignored.
  */
 export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): void {
   if (resolve(file) !== SERVICE_FILE) return
@@ -23,7 +23,7 @@ export function addServiceEnvironment(file: string, env: NodeJS.ProcessEnv): voi
   for (const [name, value] of readEnvironmentFile(text)) env[name] ??= value
 }
 
-/** What systemd passes over in the environment file of the service, though it looks right to people. */
+/** Describes the part of the service's environment file that looks correct but that systemd ignores, if any. */
 export function environmentTrouble(): { readonly file: string; readonly words: string } | undefined {
   try {
     const words = passedOver(readFileSync(SERVICE_ENVIRONMENT))
@@ -33,7 +33,10 @@ export function environmentTrouble(): { readonly file: string; readonly words: s
   }
 }
 
-/** By systemd's src/basic/env-file.c: one zero, or one letter that is not UTF-8, and it takes nothing of the file. */
+/**
+ * Describes what systemd ignores in an environment file. According to its src/basic/env-file.c, one NUL byte or one
+ * invalid UTF-8 character makes it ignore the whole file.
+ */
 export function passedOver(bytes: Uint8Array): string | undefined {
   if (bytes.includes(0)) return 'all of it, since it is in UTF-16'
   if (!isUtf8(bytes)) {
@@ -49,7 +52,9 @@ export function passedOver(bytes: Uint8Array): string | undefined {
     : undefined
 }
 
-/** Assignments as systemd's EnvironmentFile= has them, one a line: nothing is expanded, and `#` in a value is a part of it. */
+/**
+ * Parses one assignment per line, like systemd's EnvironmentFile=. Nothing is expanded, and `#` is allowed in a value.
+ */
 export function readEnvironmentFile(text: string): [name: string, value: string][] {
   return text.split(/[\r\n]+/).flatMap((line): [string, string][] => {
     const [, name, value = ''] = /^\s*([A-Za-z_]\w*)\s*=\s*(.*?)\s*$/.exec(line) ?? []
@@ -60,7 +65,9 @@ export function readEnvironmentFile(text: string): [name: string, value: string]
   })
 }
 
-/** Whether the user of the service may read a file; undefined where there is no such user, or we cannot look. */
+/**
+ * Reports whether the service user can read a file. Returns undefined if that user does not exist or the check fails.
+ */
 export function serviceMayRead(file: string): boolean | undefined {
   const user = serviceUser()
   if (user === undefined) return undefined

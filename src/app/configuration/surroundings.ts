@@ -12,7 +12,7 @@ export function ownAddresses(): string[] {
   )
 }
 
-/** What `risks` should know of this machine. */
+/** Collects the facts about this machine that the configuration warnings need. */
 export function lookAround(): Surroundings {
   return {
     ownAddresses: ownAddresses(),
@@ -32,7 +32,9 @@ function fileMode(file: string): number | undefined {
   return statSync(file, { throwIfNoEntry: false })?.mode
 }
 
-/** As Proxmox makes them: systemd names the kind of its container, and QEMU itself as the maker of the machine. */
+/**
+ * Detects whether this machine is a Proxmox guest. systemd reports the container type, and QEMU appears as the vendor.
+ */
 function guest(): Surroundings['guest'] {
   if (says('/run/systemd/container', 'lxc')) return 'container'
   return says('/sys/class/dmi/id/sys_vendor', 'QEMU') ? 'virtual machine' : undefined

@@ -5,12 +5,12 @@ import { renderReference } from '../../config/reference/reference.ts'
 import { showConfiguration as show } from '../../config/show.ts'
 import { REGISTRIES } from '../registry.ts'
 
-/** `config schema`, and `examples/proxmox-watchdog.schema.json`. */
+/** Returns the JSON Schema for `config schema` and `examples/proxmox-watchdog.schema.json`. */
 export function schemaText(): string {
   return `${JSON.stringify(configurationJsonSchema(REGISTRIES), null, 2)}\n`
 }
 
-/** `config show`: what is in force, as YAML, with secrets as references. */
+/** Returns the effective configuration as YAML for `config show`. Secrets appear as references. */
 export function showConfiguration(loaded: {
   readonly configuration: Configuration
   readonly written: Written
@@ -18,7 +18,7 @@ export function showConfiguration(loaded: {
   return show(loaded.configuration, loaded.written, REGISTRIES)
 }
 
-/** The files that are made from the schema, by their path in the repository. */
+/** Returns the files that are generated from the schema, keyed by their path in the repository. */
 export function generatedFiles(): Readonly<Record<string, string>> {
   return {
     'examples/proxmox-watchdog.schema.json': schemaText(),

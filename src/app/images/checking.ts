@@ -1,5 +1,5 @@
 import { checkImages } from '../../images/check.ts'
 import { answerApart } from '../../process/ask-apart.ts'
 
-// The process that run-check.ts starts: it reads other people's files, of any size, away from the rounds.
+// The image check runs in this child process, so that large untrusted files cannot delay the probe rounds.
 answerApart(checkImages)

@@ -10,18 +10,21 @@ import { runCheck } from './run-check.ts'
 type Parts = {
   readonly clock: Clock
   readonly store: Pick<AlertStore, 'transact'>
-  /** Of several instances only the leader checks: the others would use up news that nobody hears. */
+  /**
+   * With several instances, only the leader checks images. A follower would mark findings as reported without sending
+   * them.
+   */
   readonly gate?: Gate
   readonly feed: (input: Input) => void
 }
 type Settings = NonNullable<Configuration['images']>
-/** `settings`: what it was checked with, as JSON. */
+/** The stored result of a check. `settings` holds the JSON of the settings that were used. */
 type Stored = ImageCheck & { readonly settings: string; readonly memory: ImageMemory }
 
-/** The wall clock may be set, so the time is looked up instead of slept until. */
+/** The wall clock can jump, so the service polls it instead of sleeping until the next check is due. */
 const LOOK_EVERY_MS = 10 * 60_000
 
-/** Checks the configured images in their interval, across restarts, and reports each finding once. */
+/** Checks the configured images periodically, keeps the schedule across restarts, and reports each finding once. */
 export class ImageService {
   readonly #parts: Parts
   #stored: Stored | undefined
@@ -37,7 +40,7 @@ export class ImageService {
     return this.#running && this.#stored
   }
 
-  /** Changed settings are checked at once; without any it stops. */
+  /** Applies new settings and checks immediately if they changed. Passing undefined stops the service. */
   async use(settings: Settings | undefined): Promise<void> {
     if (JSON.stringify(settings) === this.#running?.settings) return
     this.#running?.stop.abort()
@@ -67,10 +70,10 @@ export class ImageService {
     const { news, memory } = newsOf(report, this.#stored?.memory ?? NOTHING_KNOWN)
     for (const each of news) {
       feed({ kind: 'noted', ...each })
-      // Notices of one name differ by their time alone.
+      // Notices with the same name are distinguished only by their timestamps.
       await clock.sleep(5)
     }
-    // Stored last: after a crash in between, people hear it twice rather than never.
+    // The result is stored last, so that a crash causes a duplicate notification rather than a lost one.
     const stored = { checkedMs: clock.now().wallMs, settings: JSON.stringify(settings), report, memory }
     this.#stored = stored
     store.transact((rows) => rows.keep('images', 'last', stored))

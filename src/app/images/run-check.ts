@@ -14,7 +14,7 @@ const PROGRAM = new URL('./checking.ts', import.meta.url)
 export const MAX_CHECK_MS = 30 * 60_000
 const MAX_HEAP_MIB = 512
 
-/** Clones the repositories, and checks them and the paths. Whatever fails is part of the report. */
+/** Clones the repositories, then checks them and the local paths. Failures are included in the report. */
 export async function runCheck(
   settings: ImageSettings,
   options: Pick<CheckRequest, 'updates' | 'pausedUntilMs'> & Partial<Pick<CheckRequest, 'registries'>>,

@@ -8,13 +8,15 @@ import { settingsFile } from './settings-file.ts'
 
 export type Verb = 'install' | 'configure' | 'remove'
 
-/** `code` is that of SSH, where the failure is. */
+/** A failure on a node. `code` is set if SSH failed. */
 export type NodeFailure = Failure<{ code?: string }>
 
 export type Change = {
-  /** Lines that start with `+`, `-`, `~` (a file that is replaced) or a space (a heading). None: nothing to do. */
+  /**
+   * The lines start with `+`, `-`, `~` (a replaced file) or a space (a heading). The list is empty if nothing changes.
+   */
   readonly diff: readonly string[]
-  /** Returns what the node said. */
+  /** Applies the change and returns the output of the node. */
   readonly apply: () => Promise<Result<{ lines: readonly string[] }, NodeFailure>>
 }
 
@@ -22,7 +24,7 @@ export type NodeStatus = { readonly version?: string; readonly parts: readonly P
 
 const SUPPORTED_PVE = [7, 8, 9]
 
-/** Compares what a node has of the package with what the configuration asks for. */
+/** Compares the package installed on a node with what the configuration requires. */
 export class ManagedNode {
   readonly name: string
   readonly #configuration: Configuration
@@ -32,7 +34,7 @@ export class ManagedNode {
     this.name = name
   }
 
-  /** Changes nothing. */
+  /** Works out the change that `verb` would make, without applying it. */
   async plan(verb: Verb): Promise<Result<Change, NodeFailure>> {
     const looked = await this.#look()
     if (!looked.ok) return looked
@@ -118,7 +120,7 @@ function packageDiff({ state, version, sums }: Installed): string[] {
       .filter(([path, sum]) => sums.get(path) !== sum)
       .map(([path]) => `${sums.has(path) ? '~' : '+'} ${path}`),
   ]
-  // A package that was made between two releases has its commit after a `+`.
+  // The version of a package built between two releases has its commit after a `+`.
   if (state === 'installed' && version?.split('+')[0] === VERSION && files.length === 0) return []
   return [`  package ${PACKAGE} ${sums.size === 0 ? '' : `${version} -> `}${VERSION}`, ...files]
 }
@@ -132,7 +134,7 @@ function removalDiff(seen: Installed): string[] {
   ]
 }
 
-/** Without comments, and sorted, so that the old and the new value of a setting stand together. */
+/** Returns the changed settings without comments, sorted so that the old and new value of each setting are adjacent. */
 function settingsDiff(seen: Installed, wanted: string): string[] {
   const linesOf = (text: string) => text.split('\n').filter((line) => !/^\s*(?:#|$)/.test(line))
   const [before, after] = [linesOf(seen.settings.toString()), linesOf(wanted)]

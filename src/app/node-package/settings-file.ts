@@ -6,7 +6,7 @@ type Nodes = NonNullable<Configuration['nodes']>
 
 const HEADER = '# Written from `nodes:` of the watchdog. `proxmox-watchdog nodes configure` overwrites changes.'
 
-/** /etc/default/proxmox-watchdog-node for one node. `client`: the watchdog's address as that node sees it. */
+/** Renders /etc/default/proxmox-watchdog-node for one node. `client` is the watchdog's address as that node sees it. */
 export function settingsFile({ mode, netconsole }: Configuration, nodes: Nodes, node: string, client: string): string {
   const { bootGate, networkRescue, witnesses } = nodes
   const values = {

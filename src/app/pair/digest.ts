@@ -3,14 +3,14 @@ import type { Configuration } from '../../config/configuration.ts'
 import { Secret } from '../../config/secret.ts'
 import { isRecord } from '../../core/json.ts'
 
-/** A longer list is compared as a whole. */
+/** A list with more entries than this is compared as a whole instead of entry by entry. */
 const MAX_NAMED_ENTRIES = 100
-/** What may rightly differ from one machine to the next, wherever it stands. */
+/** Matches the keys, at any depth, that are allowed to differ between instances. */
 const OF_THE_MACHINE = /^(?:runsHere|sender)$|File$/
 
 /**
- * A digest of each part of the configuration that should be the same on all instances, by its name in the file. Neither
- * secrets nor where they are kept go into it.
+ * Returns a digest of each part of the configuration that should be identical on all instances, keyed by its name in
+ * the file. Secrets and their locations are excluded.
  */
 export function digestsOf(configuration: Configuration): Record<string, string> {
   const { file, stateDirectory, http, log, history, netconsole, references, alerting, pair, ...shared } = configuration
@@ -35,7 +35,7 @@ function partsOf(section: string, value: unknown): [string, unknown][] {
   if (Array.isArray(value) && value.length <= MAX_NAMED_ENTRIES) {
     return value.map((entry, index) => [`${section}.${entry.name ?? entry.cluster ?? index}`, entry])
   }
-  // The fields of `ups` are not its keys in the file.
+  // `ups` is compared as a whole, because its fields do not match its keys in the file.
   if (!isRecord(value) || section === 'ups') return [[section, value]]
   const fields = Object.entries(value).filter(([field]) => !OF_THE_MACHINE.test(field))
   return fields.map(([field, part]) => [`${section}.${keyOf(field)}`, part])

@@ -27,11 +27,11 @@ export type PairServiceParts = Pick<PairParts, 'clock' | 'breadcrumbs' | 'queues
   readonly log: (level: 'info' | 'warn', sentence: string) => void
 }
 
-/** Loss is measured over so many rounds. */
+/** The number of rounds over which probe loss is measured. */
 const LOSS_ROUNDS = 20
 const INCIDENT_PAGE = 500
 
-/** This watchdog as one of several: etcd, the store and the alert path, wired to the election. */
+/** Connects etcd, the store and the alert path to the leader election when several instances run. */
 export class PairService {
   readonly pair: Pair
   readonly #parts: PairServiceParts
@@ -43,7 +43,7 @@ export class PairService {
     this.#about = this.#aboutOf(parts.configuration)
     this.pair = new Pair({
       ...parts,
-      // etcd counts a lease in real time, whatever the pace of the clock.
+      // etcd measures a lease in real time, regardless of the speed of the clock.
       settings: { ...settings, name: settings.name ?? hostname(), leaseMs: settings.leaseMs * clock.pace },
       store: new EtcdStore(settings),
       troubleWith,
@@ -67,7 +67,7 @@ export class PairService {
     this.#about = this.#aboutOf(configuration)
   }
 
-  /** Whether this instance reminds people of an incident that it has raised. */
+  /** Reports whether this instance sends reminders for an incident that it raised. */
   reminds(incident: Incident): boolean {
     return roundOf(this.#parts.state()).pair?.role !== 'follower' || !isLeadersIncident(incident)
   }
@@ -76,7 +76,10 @@ export class PairService {
     return { version: this.#parts.version, url: configuration.http.url, settings: digestsOf(configuration) }
   }
 
-  /** An instance that has run alone so far loses its rows if another has filled etcd first. */
+  /**
+   * Backs up the state of an instance that has run alone so far, because it is replaced if another instance wrote to
+   * etcd first.
+   */
   async #keepOwnState(): Promise<void> {
     const { configuration, store, state, log } = this.#parts
     const file = join(configuration.stateDirectory, 'before-pair.sqlite')

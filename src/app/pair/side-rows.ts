@@ -9,18 +9,18 @@ import type { AlertRows, AlertStore } from '../../ports/alert-store.ts'
 import type { Clock } from '../../ports/clock.ts'
 
 const SILENCES = rowKey('silences', '')
-/** Ends that are closer than this are the same end, converted twice. */
+/** End times closer together than this are treated as equal, because converting between clocks is not exact. */
 const SAME_END_MS = 1_000
 
 type SharedSilence = Pick<Silence, 'matchers' | 'by' | 'comment'> & { readonly endsAt: At }
 
-/** Silences are shared, but live in the alert store. `onSilences` is called after they have changed. */
+/** Shares the silences in the alert store between instances. `onSilences` is called after they change. */
 export function sideRowsOf(store: Pick<AlertStore, 'transact'>, clock: Clock, onSilences: () => void): SideRows {
   return {
     owns: (path) => path.startsWith(SILENCES),
     read() {
       const read = store.transact((rows) => {
-        // Of two that say the same, the one that lasts longer counts.
+        // If two silences are otherwise identical, the one that ends later wins.
         const silences = rows.silences(clock.now().wallMs).toSorted((a, b) => a.endsMs - b.endsMs)
         return new Map(silences.map((silence) => [pathOf(silence), shared(silence)]))
       })
@@ -33,7 +33,7 @@ export function sideRowsOf(store: Pick<AlertStore, 'transact'>, clock: Clock, on
   }
 }
 
-/** Each instance numbers silences for itself, so they are known by what they say. */
+/** Returns a key derived from the content of a silence, because each instance assigns its own IDs. */
 function pathOf({ matchers, by, comment }: Omit<SharedSilence, 'endsAt'>): string {
   return (
     SILENCES +
@@ -53,7 +53,7 @@ function isSilence(row: unknown): row is SharedSilence {
   return [...row.matchers, row.by, row.comment].every((text) => typeof text === 'string')
 }
 
-/** Answers whether anything has changed. */
+/** Makes the stored silences match `wanted`, and reports whether anything changed. */
 function replaceSilences(rows: AlertRows, wanted: Rows, nowMs: number): boolean {
   const lasting = [...wanted.values()].filter(isSilence).filter(({ endsAt }) => endsAt.wallMs > nowMs)
   const missing = new Map(lasting.map((silence) => [pathOf(silence), silence]))

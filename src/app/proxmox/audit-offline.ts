@@ -12,7 +12,7 @@ import { HostMatching } from './host-matching.ts'
 const LIMIT_MS = 20_000
 const STEP_MS = 200
 
-/** Without a running watchdog: what can be seen by looking once. */
+/** Runs the audit from a single poll of each cluster, without a running watchdog. */
 export async function auditOffline(configuration: Configuration): Promise<readonly Finding[]> {
   const clock = new SystemClock()
   const configured = configuredClusters(configuration)
@@ -25,7 +25,7 @@ export async function auditOffline(configuration: Configuration): Promise<readon
   try {
     if (configured.length > 0) await matching.resolve()
     for (let waited = 0; waited < LIMIT_MS && !watches.every(isSeen); waited += STEP_MS) await clock.sleep(STEP_MS)
-    // Their settings are read of guests that are known: for the one that runs the watchdog.
+    // Guest settings can be read only once the guests are listed. They are needed for the guest that runs the watchdog.
     await Promise.all(watches.map((watch) => watch.refresh(['guests'])))
     return audit(await gatherAudit({ configuration, clock, watches, shells, matching, disarmed: [] }))
   } finally {
@@ -33,7 +33,7 @@ export async function auditOffline(configuration: Configuration): Promise<readon
   }
 }
 
-/** Each endpoint has answered each question once, or has failed. */
+/** Reports whether each endpoint has either returned the sections that the audit needs or failed. */
 function isSeen(watch: ClusterWatch): boolean {
   const { views } = watch.views()
   return watch.endpoints().every(({ node, ok, lastError }) => {

@@ -9,24 +9,24 @@ import type { ProxmoxEndpoint } from '../../proxmox/settings.ts'
 import type { Pinning } from '../../tls/pinning.ts'
 
 export type EndpointCheck = {
-  /** `https://10.0.0.1:8006`. */
+  /** The URL of the endpoint, such as `https://10.0.0.1:8006`. */
   readonly endpoint: string
   readonly ok: boolean
-  /** Missing where no answer names it. */
+  /** The name of the node, if any response included it. */
   readonly node?: string
-  /** False: a member of the cluster that has no endpoint. */
+  /** This is false for a cluster member that has no configured endpoint. */
   readonly asked: boolean
   readonly code?: string
-  /** What is wrong or worth knowing, a sentence each. */
+  /** The problems and remarks, one sentence each. */
   readonly trouble: readonly string[]
-  /** SHA-256 of the certificate that it shows. */
+  /** The SHA-256 fingerprint of the certificate that the endpoint presents. */
   readonly fingerprint?: string
-  /** Against what its certificate is checked. */
+  /** The method that is used to verify the certificate. */
   readonly trust?: 'fingerprint' | 'ca' | 'system' | 'nothing'
   readonly version?: string
   readonly clusterName?: string
   readonly quorate?: boolean
-  /** Its clock minus ours, seconds, to about one. */
+  /** The node's clock minus the local clock in seconds, accurate to about one second. */
   readonly clockOffsetS?: number
   readonly tokenAccepted?: boolean
 }
@@ -37,11 +37,14 @@ export type EndpointSeen = {
   readonly permissions?: Permissions
 }
 
-/** Journals of several nodes can only be laid side by side where their clocks agree; HA itself needs far less. */
+/** The journals of several nodes can be compared only if their clocks agree. HA itself is far less demanding. */
 const CLOCK_LIMIT_S = 10
 const CALL = { section: 'check' } as const
 
-/** Three reads, one after the other: the first that fails shows what is wrong, and the rest would say the same. */
+/**
+ * Checks an endpoint with three sequential requests, and reports only the first failure, since the others would repeat
+ * it.
+ */
 export async function checkEndpoint(
   api: Endpoint,
   configured: ProxmoxEndpoint,
@@ -131,7 +134,7 @@ function strange(path: string) {
   return { code: 'malformed-answer' as const, sentence: `The answer to GET ${path} has an unexpected format.` }
 }
 
-/** Against what the certificate of an endpoint is checked. */
+/** Returns the method that is used to verify the certificate of an endpoint. */
 export function trustOf(tls: Pinning | undefined): NonNullable<EndpointCheck['trust']> {
   if (tls === undefined) return 'system'
   if ('fingerprint' in tls) return 'fingerprint'
@@ -140,7 +143,10 @@ export function trustOf(tls: Pinning | undefined): NonNullable<EndpointCheck['tr
 
 const LIMIT_MS = 5_000
 
-/** SHA-256 of the certificate that a server shows to anybody, to be compared and pinned. Nothing is sent to it. */
+/**
+ * Returns the SHA-256 fingerprint of a server's certificate, so that the user can compare and pin it. No request is
+ * sent.
+ */
 export function shownFingerprint(url: string): Promise<string | undefined> {
   const { hostname, port } = URL.parse(url) ?? {}
   if (hostname === undefined || hostname === '') return Promise.resolve(undefined)

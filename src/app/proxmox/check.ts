@@ -10,7 +10,7 @@ import type { ConfiguredCluster } from './configured.ts'
 
 export type FeatureCheck = {
   readonly feature: ProxmoxFeature
-  /** Configured: what it lacks counts as an error. */
+  /** Whether the feature is configured, in which case missing privileges are an error. */
   readonly wanted: boolean
   readonly missing: readonly MissingPrivilege[]
 }
@@ -19,13 +19,13 @@ export type ClusterCheck = {
   readonly cluster: string
   readonly ok: boolean
   readonly endpoints: readonly EndpointCheck[]
-  /** Empty where no endpoint reported what the token may do. */
+  /** The list is empty if no endpoint reported the privileges of the token. */
   readonly features: readonly FeatureCheck[]
-  /** Commands to run as root on a node of the cluster. */
+  /** The commands that grant the missing privileges, to be run as root on a node of the cluster. */
   readonly mend: readonly string[]
 }
 
-/** Asks each endpoint of a cluster on its own, all at once, without a running watchdog. Nothing is changed. */
+/** Checks all endpoints of a cluster in parallel. It needs no running watchdog and changes nothing. */
 export async function checkCluster(configured: ConfiguredCluster, clock: Clock): Promise<ClusterCheck> {
   const { settings, features } = configured
   const overall = new Slots(4 * Math.max(1, settings.endpoints.length))
@@ -66,7 +66,7 @@ function featuresOf(wanted: readonly ProxmoxFeature[], permissions: Permissions,
   }))
 }
 
-/** Members without an endpoint of their own: seen through the eyes of others only. */
+/** Lists the online members that have no endpoint of their own and are known only through other nodes. */
 function unasked(statuses: readonly ClusterStatus[]): EndpointCheck[] {
   const local = new Set(statuses.flatMap(({ members }) => members.filter((each) => each.local).map(({ name }) => name)))
   const all = new Map(statuses.flatMap(({ members }) => members.map((member) => [member.name, member] as const)))
@@ -104,7 +104,7 @@ function fixCommands(
   ]
 }
 
-/** In the middle of an upgrade some nodes know privileges that others do not. */
+/** Returns a hint for a partly upgraded cluster, in which some nodes know privileges that others do not. */
 function ofMixedVersions(endpoints: readonly EndpointCheck[], major: number): string[] {
   const reported = endpoints.filter(({ version }) => version !== undefined)
   const old = reported.filter(({ version }) => majorOf([version]) === major)

@@ -14,7 +14,7 @@ export type ClientsParts = Pick<ActionRunnerParts, 'clock' | 'state' | 'gate' | 
   readonly nodeAccess?: NodeAccess
 }
 
-/** Owns the daemon's clients of Proxmox and SSH. It gives them to the runner as they are, and to all others read-only. */
+/** Owns the daemon's Proxmox and SSH clients. Only the action runner gets write access to them. */
 export class Clients {
   readonly actions: Actions
   readonly #parts: ClientsParts
@@ -37,7 +37,7 @@ export class Clients {
 
   readonly watches = (): readonly ClusterWatch[] => [...this.#watches.values()]
   readonly shells = (): readonly NodeShell[] => this.#shells()
-  /** Empty until `loadUpdaters` has been called. */
+  /** Returns an empty list until `loadUpdaters` has been called. */
   readonly updaters = (): readonly HostUpdater[] => this.#updaters()
 
   watchOf(cluster: string): ClusterWatch | undefined {
@@ -54,7 +54,7 @@ export class Clients {
     this.#clusters = clusters
     this.#watches = new Map(
       clusters.map(({ settings }) => {
-        // Secrets are in it by reference, so a secret that was changed in its file takes effect by itself.
+        // The key contains only references to secrets. A rotated secret takes effect without a new watch.
         const key = JSON.stringify(settings)
         return [key, before.get(key) ?? watchCluster(settings, { clock: this.#parts.clock, random: Math.random })]
       }),
@@ -62,7 +62,9 @@ export class Clients {
     return [...before].flatMap(([key, watch]) => (this.#watches.has(key) ? [] : [watch]))
   }
 
-  /** Whatever is running on a host or in Proxmox continues there, and the next process finds it. */
+  /**
+   * Closes the clients. Tasks that are running on a host or in Proxmox continue, and the next process picks them up.
+   */
   async close(): Promise<void> {
     this.#closing.abort()
     await Promise.all(this.watches().map((watch) => watch.close()))

@@ -30,11 +30,14 @@ import { NetconsoleService } from './netconsole-service.ts'
 import { NodeWatchdogService } from './node-watchdog-service.ts'
 import type { ClusterServiceParts } from './parts.ts'
 
-/** The Proxmox clusters of the configuration: asked, judged, their reboots explained; rebuilt where it changes. */
+/** Polls and evaluates the configured Proxmox clusters, explains node reboots, and follows configuration changes. */
 export class ClusterService {
   readonly #parts: ClusterServiceParts
   readonly #clients: Clients
-  /** Made with the first watches: a monitor without clusters would end what an earlier process began about them. */
+  /**
+   * The monitor is created after the first watches, because without clusters it would resolve the alerts of an earlier
+   * process.
+   */
   #disarms: ClusterMonitor | undefined
   readonly #clues: NodeClues
   readonly #matching: HostMatching
@@ -93,7 +96,9 @@ export class ClusterService {
     await this.#guests.stop()
   }
 
-  /** What was said to the core in another role was not kept, and is said again. */
+  /**
+   * Sends the observations to the core again after a role change, because it did not keep those from the previous role.
+   */
   roleChanged(): void {
     this.#guests.roleChanged()
     this.#nodeWatchdogs.followRole()
@@ -113,7 +118,7 @@ export class ClusterService {
     return this.#clusters.length === 0 ? undefined : this.#guests.commands
   }
 
-  /** Looks now. */
+  /** Runs the audit on fresh data. */
   async audit(): Promise<readonly Finding[]> {
     const { disarms } = this.#nodeWatchdogs
     return audit(
@@ -210,7 +215,7 @@ export class ClusterService {
     }
   }
 
-  /** Our name of a node. */
+  /** Returns the name of the configured host that corresponds to a node. */
   hostOf(cluster: string, node: string): string | undefined {
     return this.#matching.hostOf(cluster, node, this.#clients.watchOf(cluster)?.views())
   }
@@ -227,7 +232,7 @@ function hostsInHands(state: State): readonly string[] {
 type Fence = NonNullable<Clues['fences']>[string]
 type Reboot = NonNullable<Clues['reboots']>[string]
 
-/** What journals showed about nodes, as it is handed on to those who judge the clusters. */
+/** Collects the fences, reboots and clean shutdowns found in node journals, for the cluster monitor. */
 class NodeClues {
   readonly #clock: Clock
   readonly #fences = new Map<string, Record<string, Fence>>()
@@ -248,7 +253,7 @@ class NodeClues {
     const agoMs = Math.max(0, now.wallMs - atMs)
     const at: At = { wallMs: atMs, bootId: now.bootId, monoMs: now.monoMs - agoMs }
     this.#reboots.set(cluster, { ...this.#reboots.get(cluster), [node]: { at, verdict } })
-    // It is back: whatever announced its stop has come to its end.
+    // The node has booted, so any shutdown that it announced is over.
     this.stopOver({ cluster, node })
   }
 

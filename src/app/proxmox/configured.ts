@@ -5,19 +5,19 @@ import type { ProxmoxFeature } from '../../core/audit/access/features.ts'
 import type { ProxmoxSettings } from '../../proxmox/settings.ts'
 import type { SshSettings } from '../../ssh/settings.ts'
 
-/** One Proxmox cluster as it was configured. */
+/** The configuration of one Proxmox cluster. */
 export type ConfiguredCluster = {
   readonly settings: ProxmoxSettings
-  /** What is done with it; `views` always is. */
+  /** The features that are enabled for the cluster. They always include `views`. */
   readonly features: readonly ProxmoxFeature[]
-  /** Where nodes may be looked at from inside. */
+  /** The SSH settings, if the watchdog may log in to the nodes. */
   readonly ssh?: SshSettings
 }
 
-/** Keys of nodes are kept with the state: one that changed is refused. */
+/** The host keys of nodes are stored in this file in the state directory. A changed key is rejected. */
 const KNOWN_HOSTS = 'known_hosts'
 
-/** The clusters of a configuration, in its order. */
+/** Returns the clusters in the order of the configuration. */
 export function configuredClusters(configuration: Configuration): readonly ConfiguredCluster[] {
   return configuration.proxmox.map((entry) => ({
     settings: settingsOf(entry),
@@ -30,7 +30,7 @@ function settingsOf({ cluster, endpoints, auth, tls, pollMs, timeoutMs }: Proxmo
   return { cluster, endpoints, auth, tls, pollMs, timeoutMs }
 }
 
-/** Some host of it is shut down through the API when its battery ends. */
+/** Reports whether any host of the cluster is shut down through the API during a power failure. */
 function isShutDownByApi({ cluster }: ProxmoxConfiguration, { hosts, ups }: Configuration): boolean {
   const names = hosts.filter((host) => host.cluster === cluster).map(({ name }) => name)
   return ups?.policy.hosts.some(({ host, shutdownBy }) => names.includes(host) && shutdownBy.includes('api')) === true
@@ -58,7 +58,7 @@ function updateFeatures({ cluster }: ProxmoxConfiguration, { hosts, updates }: C
   return hosts.some((host) => host.cluster === cluster && updates?.hosts.includes(host.name)) ? ['host-updates'] : []
 }
 
-/** Nodes are reached where the hosts of their cluster are. */
+/** Returns the SSH settings of a cluster, with the addresses of its configured hosts. */
 function sshOf(
   { cluster }: ProxmoxConfiguration,
   ssh: NonNullable<ProxmoxConfiguration['ssh']>,

@@ -24,7 +24,7 @@ export type GatherParts = {
   readonly shells: readonly NodeShell[]
   readonly matching: HostMatching
   readonly disarmed: readonly DisarmRow[]
-  /** Of the running watchdog. */
+  /** The alerting status, which is available only in a running watchdog. */
   readonly alerting?: AlertingStatus
   readonly guestTracks?: (cluster: string) => ReadonlyMap<string, GuestTrack> | undefined
 }
@@ -32,7 +32,7 @@ export type GatherParts = {
 /** Each agent that does not reply takes 3 s. VMs that were not reached by then are reported as unknown. */
 const GUESTS_LIMIT_MS = 30_000
 
-/** Looks at everything that the audit judges. What cannot be looked at is missing in it; nothing is changed. */
+/** Collects the input of the audit without changing anything. Data that cannot be read is left out. */
 export async function gatherAudit(parts: GatherParts): Promise<AuditInput> {
   const { configuration, clock, alerting } = parts
   const [path, ...clusters] = await Promise.all([
@@ -76,7 +76,7 @@ async function clusterOf(configured: ConfiguredCluster, parts: GatherParts): Pro
   return { ...base, model, nodes, permissions: had, upsStages, guestWatchdogs }
 }
 
-/** What each stage of the plan for power failures has stopped by its end, in this cluster. */
+/** Lists the nodes of this cluster that are shut down by the end of each stage of the power failure plan. */
 function stagesOf({ ups }: Configuration, { nodes, ha }: PowerSite): readonly UpsStage[] | undefined {
   const stops: string[] = []
   return ups?.policy.stages.map(({ name, hosts }) => {

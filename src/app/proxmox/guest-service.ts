@@ -23,7 +23,7 @@ type Parts = Pick<
 
 type Running = { readonly monitor: GuestMonitor; readonly stop: () => Promise<void> }
 
-/** Watches the VMs of each cluster for hangs and resets. A reload keeps the evidence of clusters that it leaves alone. */
+/** Watches the VMs of each cluster for hangs and resets. A reload keeps the evidence for unchanged clusters. */
 export class GuestService {
   readonly commands = new GuestCommands(() => this.#monitors())
   readonly #parts: Parts

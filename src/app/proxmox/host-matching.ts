@@ -12,7 +12,7 @@ const RESOLVE_EVERY_MS = 60_000
 type Host = Pick<Configuration['hosts'][number], 'name' | 'address' | 'cluster' | 'node' | 'levels'>
 type Site = { readonly hosts: readonly Host[]; readonly proxmox: readonly { readonly cluster: string }[] }
 
-/** Supplies the matching of hosts and nodes with the configured hosts and the addresses that their names resolve to. */
+/** Matches configured hosts to Proxmox nodes, using the addresses that their DNS names resolve to. */
 export class HostMatching {
   readonly #clock: Pick<Clock, 'now'>
   readonly #site: () => Site
@@ -27,17 +27,23 @@ export class HostMatching {
     this.#lookup = lookup
   }
 
-  /** Never waits for the name service: it uses the last answers, and renews them in the background. */
+  /**
+   * Returns the hosts of a cluster without waiting for DNS. It uses cached results and refreshes them in the
+   * background.
+   */
   hostsOf(cluster: string): readonly ClusterHost[] {
     return this.#withAddresses((host) => host.cluster === cluster)
   }
 
-  /** Hosts that can be power-cycled and belong to no cluster under `proxmox`. */
+  /** Returns the hosts that can be power-cycled and belong to no cluster under `proxmox`. */
   outsiders(): readonly ClusterHost[] {
     return this.#withAddresses((host) => host.levels.length > 0 && !this.#isWatched(host))
   }
 
-  /** A node that no view lists is matched by name. The power failure plan then passes the name of the host itself. */
+  /**
+   * Returns the host that corresponds to a node. A node that no view lists is matched by name, because the power
+   * failure plan passes the name of the host in that case.
+   */
   hostOf(cluster: string, node: string, views: ClusterViews | undefined): string | undefined {
     const ips = new Map<string, string | undefined>()
     for (const { status } of Object.values(views?.views ?? {})) {
@@ -50,7 +56,7 @@ export class HostMatching {
     return hostsByNode([...nodes, { name: node }], hosts).get(node) ?? named?.name
   }
 
-  /** Looks the names up unless that was done lately. Never rejects. */
+  /** Resolves the host names unless that was done recently. It never rejects. */
   resolve(): Promise<void> {
     const [site, at] = [this.#site(), this.#clock.now()]
     const isDue = this.#last?.site !== site || elapsedMs(this.#last.at, at) >= RESOLVE_EVERY_MS
@@ -63,13 +69,13 @@ export class HostMatching {
     return this.#resolving ?? Promise.resolve()
   }
 
-  /** One name at a time, because a lookup blocks one of Node's four threads while the name server is down. */
+  /** Resolves one name at a time, because a lookup blocks one of Node's four threads while the DNS server is down. */
   async #lookUp({ hosts }: Site): Promise<void> {
     for (const host of hosts) {
       if (host.node !== undefined || isIP(host.address) !== 0) continue
       if (host.levels.length === 0 && !this.#isWatched(host)) continue
       const addresses = await this.#lookup(host.address)
-      // The name server may be a guest of the host that has just died, so a failure keeps the last answer.
+      // The DNS server may be a guest of the host that has just died, so a failed lookup keeps the previous result.
       if (addresses.length > 0) this.#resolved.set(host.address, addresses)
     }
   }

@@ -9,7 +9,10 @@ export type NetconsoleServiceParts = {
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }
 
-/** Listens for the kernels of our hosts where that is configured. A port that is taken costs the words, nothing else. */
+/**
+ * Receives the kernel messages of the hosts if netconsole is configured. If the port is in use, only those messages are
+ * lost.
+ */
 export class NetconsoleService {
   readonly #parts: NetconsoleServiceParts
   #sink: NetconsoleSink | undefined

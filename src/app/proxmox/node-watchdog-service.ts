@@ -28,7 +28,7 @@ const CODES = {
   trouble: 'node-watchdog-trouble',
 } as const satisfies Record<string, EventCode>
 
-/** Disarms and arms the watchdogs of the configured clusters' nodes, and reports what came of it. */
+/** Disarms and arms the watchdogs of the nodes in the configured clusters, and reports the results. */
 export class NodeWatchdogService {
   readonly disarms: DisarmService
   readonly #parts: NodeWatchdogServiceParts
@@ -47,7 +47,7 @@ export class NodeWatchdogService {
     })
   }
 
-  /** Only the leader carries on what is stored. */
+  /** Starts or stops the service, because only the leader continues stored disarm operations. */
   followRole(): void {
     if (this.#parts.gate?.refusal() === undefined) this.disarms.start()
     else void this.disarms.stop()

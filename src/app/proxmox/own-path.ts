@@ -12,14 +12,14 @@ import { inPath } from '../../process/in-path.ts'
 import { ownAddresses } from '../configuration/surroundings.ts'
 import { defaultGateway } from '../default-gateway.ts'
 
-/** statfs(2): TMPFS_MAGIC and RAMFS_MAGIC. */
+/** The values of TMPFS_MAGIC and RAMFS_MAGIC from statfs(2). */
 const IN_MEMORY = new Set([0x01021994, 0x858458f6])
 const LOOKUP_MS = 3_000
 const IMAGE_VARIABLE = 'PROXMOX_WATCHDOG_IMAGE'
 
 type Named = Pick<Relied, 'what' | 'name'> & { readonly hosts: readonly string[] }
 
-/** What the watchdog's own alerts depend on, by the configuration and this machine; names are looked up. */
+/** Collects what the delivery of the watchdog's own alerts depends on, and resolves the host names involved. */
 export async function ownPath(
   configuration: Configuration,
   nowMs: number,
@@ -68,7 +68,10 @@ async function resolved({ what, name, hosts }: Named): Promise<Relied> {
   return { what, name, addresses: [...new Set(found.flat())] }
 }
 
-/** A name that is not resolved in time hides nothing: it is only not compared. */
+/**
+ * Resolves a host name. If the lookup fails or times out, the audit still lists the name but cannot compare its
+ * addresses.
+ */
 async function addressesOf(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host]
   const late = new AbortController()
@@ -93,8 +96,8 @@ const FIELDS = new Set(['host', 'server', 'address', 'url', 'urls', 'endpoint', 
 const MAX_DEPTH = 4
 
 /**
- * The hosts that settings of a driver or a channel name: in fields that are called so, whatever else they hold. Of a
- * secret address only its host is taken.
+ * Extracts the host names from the address fields in the settings of a driver or a channel. If an address is a secret,
+ * only its host is used.
  */
 export function hostsIn(settings: unknown): readonly string[] {
   return [...new Set(typeof settings === 'string' ? hostOf(settings) : walk(settings, 0))]
@@ -121,7 +124,7 @@ function revealed(value: unknown): string {
   }
 }
 
-/** `https://10.0.0.1:8006/x`, `10.0.0.1:9999`, `strip.lan`. */
+/** Extracts the host from text such as `https://10.0.0.1:8006/x`, `10.0.0.1:9999` or `strip.lan`. */
 function hostOf(text: string): string[] {
   const url = /^[a-z][a-z0-9+.-]*:\/\//i.test(text) ? URL.parse(text) : URL.parse(`any://${bracketed(text)}`)
   const host = url?.hostname.replace(/^\[|\]$/g, '') ?? ''

@@ -15,16 +15,16 @@ export type ClusterServiceParts = {
   readonly configuration: Configuration
   readonly tails: JournalTails
   readonly clients: Clients
-  /** Missing on an instance that runs alone. */
+  /** The leadership check, which is undefined if this is the only instance. */
   readonly gate?: Gate
-  /** Where the small durable records are. */
+  /** The store for small persistent records. */
   readonly store: Pick<AlertStore, 'transact'>
   readonly alerting: () => AlertingStatus
   readonly feed: (input: Input) => void
   readonly write: ServiceJournal['write']
   readonly state: () => State
   readonly patchRuns: () => PatchRuns
-  /** Events from then on, oldest first. */
+  /** Returns the events since the given time, oldest first. */
   readonly eventsSince: (wallMs: number) => readonly StoredEvent[]
   readonly log: (level: 'info' | 'warn' | 'error', sentence: string) => void
 }

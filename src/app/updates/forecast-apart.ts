@@ -8,7 +8,7 @@ const PROGRAM = new URL('./update-forecasting.ts', import.meta.url)
 const MAX_PLAN_MS = 120_000
 const MAX_HEAP_MIB = 512
 
-/** Computes the plan of an update in a process of its own, so that rounds, UPS readings and hooks go on meanwhile. */
+/** Computes an update plan in a child process, so that rounds, UPS polls and hooks are not blocked. */
 export async function forecastApart(question: Question, signal: AbortSignal): Promise<PlanAnswer> {
   const bounds = { timeoutMs: MAX_PLAN_MS, heapMib: MAX_HEAP_MIB, signal }
   const asked = await askApart<UpdateForecast>(PROGRAM, question, bounds)

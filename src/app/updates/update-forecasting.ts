@@ -1,4 +1,4 @@
-// The program that forecast-apart.ts starts.
+// This child process computes the plan of a rolling update.
 import { forecastUpdate } from '../../core/updates/forecast/forecast.ts'
 import { answerApart } from '../../process/ask-apart.ts'
 

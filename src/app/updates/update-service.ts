@@ -10,12 +10,12 @@ export type UpdateServiceParts = Pick<
   UpdateLoopParts,
   'clock' | 'gate' | 'state' | 'feed' | 'order' | 'watches' | 'updaters' | 'hostOf' | 'isPatching'
 > & {
-  /** The one in force. */
+  /** Returns the current configuration. */
   readonly configuration: () => Configuration
   readonly firing: () => readonly Incident[]
 }
 
-/** Rolling updates, wired to the alert path and the local time. */
+/** Creates the rolling update loop, and connects it to the firing alerts and the local time. */
 export function createUpdateService({ configuration, firing, ...parts }: UpdateServiceParts): UpdateLoop {
   return new UpdateLoop({
     forecast: forecastApart,
@@ -29,7 +29,9 @@ export function createUpdateService({ configuration, firing, ...parts }: UpdateS
   })
 }
 
-/** Names of those that match any of `patterns`. A silence is how an operator lets an update pass one. */
+/**
+ * Returns the names of the firing alerts that match any of `patterns`. An operator can exempt an alert by silencing it.
+ */
 export function blockingAlerts(
   patterns: readonly string[],
   firing: readonly Pick<Incident, 'labels' | 'severity' | 'muted'>[],

@@ -19,21 +19,24 @@ export type UpsServiceParts = {
   readonly state: () => State
   readonly watches: () => readonly ClusterWatch[]
   readonly shells: () => readonly NodeShell[]
-  /** Our name of a node. */
+  /** Returns the name of the configured host that corresponds to a node. */
   readonly hostOf: (cluster: string, node: string) => string | undefined
 }
 
-/** How often the core learns how the clusters stand; in a power failure they are asked for it, too. */
+/**
+ * The interval at which the cluster state is sent to the core. During a power failure, it is also polled at this
+ * interval.
+ */
 const SITE_EVERY_MS = 5_000
 const NUT_TIMEOUT_MS = 5_000
-/** Privileges are granted and taken away by people: what the plan lacks is to be known long before mains fails. */
+/** Privileges can change at any time, and missing ones should be found long before a power failure. */
 const PERMISSIONS_EVERY_MS = 10 * 60_000
 
-/** By node. */
+/** Whether each node has a Wake-on-LAN address, keyed by node name. */
 type Wakeable = Readonly<Record<string, boolean>>
 const LONG_AGO: At = { wallMs: 0, bootId: '', monoMs: 0 }
 
-/** The UPSes of the configuration: it reads them, and shows their clusters to the plan for power failures. */
+/** Polls the configured UPSes, and supplies the state of the clusters to the power failure plan. */
 export class UpsService {
   readonly #parts: UpsServiceParts
   #settings = ''
@@ -47,15 +50,15 @@ export class UpsService {
     this.#parts = parts
   }
 
-  /** Begins to watch, or begins again where something about the UPSes has changed. */
+  /** Starts polling, or restarts it if the UPS settings have changed. */
   async use(ups: UpsConfiguration | undefined): Promise<void> {
-    // Secrets are in it by reference, so a secret that was changed in its file takes effect by itself.
+    // The key contains only references to secrets. A rotated secret takes effect without a restart.
     const settings = ups === undefined ? '' : JSON.stringify({ units: ups.units, pollMs: ups.pollMs })
     if (settings === this.#settings) return
     this.#settings = settings
     await this.#stop()
     if (ups === undefined) return
-    // Only where there is a UPS: it is memory that most need not have.
+    // The NUT client is loaded only if a UPS is configured, to save memory.
     const { watchNut } = await import('../../nut/watch.ts')
     const { clock, feed } = this.#parts
     const { pollMs } = ups
@@ -69,7 +72,7 @@ export class UpsService {
     })
   }
 
-  /** What people may ask; undefined where no UPS is configured. */
+  /** The UPS commands that operators can use, or undefined if no UPS is configured. */
   get control(): UpsControl | undefined {
     const ups = this.#watch
     if (ups === undefined) return undefined
@@ -96,7 +99,10 @@ export class UpsService {
     this.#watch = undefined
   }
 
-  /** In the name of each host, until it is verified off: so long the primary waits before it cuts the power. */
+  /**
+   * Holds a NUT login for each host until it is confirmed off, because the NUT primary waits for all logins to end
+   * before it cuts the power.
+   */
   #login(): void {
     const { state } = this.#parts
     const outage = liveOutage(state())
@@ -120,7 +126,7 @@ export class UpsService {
     }
   }
 
-  /** Reads everything of it again, whatever is known. */
+  /** Polls the cluster again, ignoring cached data, and reports its state to the core. */
   async #refresh(watch: ClusterWatch): Promise<void> {
     const { signal } = this.#closing
     this.#permissions.delete(watch.cluster)
@@ -130,10 +136,10 @@ export class UpsService {
     await this.#report(watch, signal)
   }
 
-  /** Shows the core how the cluster stands. */
+  /** Sends the current state of the cluster to the core. */
   async #report(watch: ClusterWatch, signal: AbortSignal): Promise<void> {
     const { clock, feed, hostOf } = this.#parts
-    // Before the first answer there is nothing to show, and what was known is better than that.
+    // Until the first response arrives, the core keeps the state that it already has.
     if (Object.keys(watch.views().views).length === 0) return
     const permissions = await this.#permissionsOf(watch, signal)
     if (signal.aborted) return
@@ -148,7 +154,10 @@ export class UpsService {
     feed({ kind: 'power-site', site: { ...site, nodes } })
   }
 
-  /** Which nodes have a hardware address in Proxmox, asked of each now and then, and never in a power failure. */
+  /**
+   * Returns which nodes have a Wake-on-LAN address in Proxmox. The result is cached and is not refreshed during a power
+   * failure.
+   */
   async #wakeableOf(watch: ClusterWatch, { nodes }: PowerSite, signal: AbortSignal): Promise<Wakeable> {
     const { clock, state } = this.#parts
     const known = this.#wakeable.get(watch.cluster)
@@ -165,7 +174,7 @@ export class UpsService {
     return value
   }
 
-  /** Asked now and then, and never in a power failure: what was known then serves. */
+  /** Returns the privileges of the token. The result is cached and is not refreshed during a power failure. */
   async #permissionsOf(watch: ClusterWatch, signal: AbortSignal): Promise<Permissions | undefined> {
     const { clock, state } = this.#parts
     const known = this.#permissions.get(watch.cluster)
@@ -179,8 +188,9 @@ export class UpsService {
 }
 
 /**
- * The plan must see a `noout` that a person has just set, or it would take the flag for its own and clear it later. Ceph is
- * left out once the plan has shut a node down, because it may then take long to answer.
+ * Returns the sections to poll during a power failure. The plan must see a `noout` flag that an operator has just set,
+ * or it would treat the flag as its own and clear it later. Ceph is skipped once the plan has shut a node down,
+ * because it may then respond slowly.
  */
 function sectionsInOutage(state: State, cluster: string): readonly Section[] {
   const site = state.powerSites[cluster]

@@ -13,14 +13,17 @@ export type Exchange = {
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
   readonly limit: BodyLimit
-  /** Ends the exchange at once; what is reported of it is up to whoever aborts. */
+  /** Aborts the request immediately. The caller decides how to report that. */
   readonly signal: AbortSignal
 }
 
 type BodyLimit = {
-  /** The limit for the text, after unpacking. */
+  /** The maximum size of the body after decompression. */
   readonly maxBytes: number
-  /** A longer text fails, or only its end is kept and the rest is counted, up to `READS_TIMES` times the limit. */
+  /**
+   * With `fail`, a longer body is an error. With `keep-end`, only its end is kept, and up to 16 times the limit is
+   * read.
+   */
   readonly beyond: 'fail' | 'keep-end'
 }
 
@@ -29,35 +32,38 @@ export type RawAnswer = {
   readonly status: number
   readonly reason: string
   readonly contentType: string
-  /** The server's own clock, in whole seconds. */
+  /** The `Date` header, which gives the server's clock in whole seconds. */
   readonly date?: string
   readonly text: string
   readonly wireBytes: number
   readonly droppedBytes: number
 }
 
-/** The sentence goes on from the name of the endpoint and holds no secret. */
+/** A failed request. Its message is meant to follow the name of the endpoint, and contains no secrets. */
 export type ExchangeFailure = Failure<{
   code: ApiFailure
-  /** The request had left. */
+  /** Whether the request was sent before the failure. */
   mayHaveArrived: boolean
 }>
 
-/** pveproxy closes a connection that was idle for 5 s: ours are given up before, so that none is used while it closes. */
+/**
+ * pveproxy closes a connection after 5 s of idle time. The client closes it earlier, so that it never uses one that is
+ * closing.
+ */
 const IDLE_MS = 4_000
 const MAX_SOCKETS = 8
 const READS_TIMES = 16
 const SELF_MADE = /^(?:SELF_SIGNED|DEPTH_ZERO|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER)/
 
 /**
- * HTTPS to one endpoint over connections that are kept for the next call. Each new one is checked against the pinning
- * before a header is sent. Writes have a connection of their own: on a kept one that just closed it would be open
- * whether they arrived.
+ * An HTTPS client for one endpoint that reuses connections. Each new connection is checked against the pinned
+ * certificate before any header is sent. Writes always use a new connection, because it is impossible to know whether a
+ * write arrived if a reused connection has just closed.
  */
 export class Connection {
   readonly #base: URL
   readonly #tls: Pinning | undefined
-  // No cached sessions: each connection shows its certificate again.
+  // TLS sessions are not cached, so the server presents its certificate on each connection.
   #agent = newAgent()
   #pin: Pin | undefined
 
@@ -78,11 +84,11 @@ export class Connection {
     }
     const kept = exchange.method === 'GET'
     const first = await this.#once(exchange, kept)
-    // A kept connection that the server had closed meanwhile: once more, on a new one.
+    // If the server had already closed the reused connection, the request is retried once on a new one.
     const end = !first.ok && first.stale ? await this.#once(exchange, false) : first
     if (end.ok) return answerOf(end)
     const failed = failureOf(end, exchange.limit, this.#tls)
-    // A CA file may have been replaced.
+    // The pin is loaded again next time, because the CA file may have been replaced.
     if (failed.code === 'tls') this.#pin = undefined
     return failed
   }

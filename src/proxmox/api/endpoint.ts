@@ -14,19 +14,19 @@ import { type ApiRequest, spoken, written } from './request.ts'
 import { Slots } from './slots.ts'
 
 export type CallOptions = {
-  /** What it is for, as it is counted. */
+  /** The label under which the call is counted in the statistics. */
   readonly section: string
   readonly signal?: AbortSignal
   readonly maxBytes?: number
-  /** So many times the usual deadline, for what is known to take long. */
+  /** A multiplier of the timeout, for calls that are known to be slow. */
   readonly patience?: number
 }
 
 export type ApiAnswer = {
   readonly data: unknown
-  /** When it was there. */
+  /** The time at which the response arrived. */
   readonly at: At
-  /** The node's own clock in seconds, of the `Date` header, and ours in the middle of the call. */
+  /** The node's clock from the `Date` header, and the local clock at the midpoint of the call, both in seconds. */
   readonly clockS?: number
   readonly clockOursS: number
 }
@@ -35,7 +35,7 @@ export type TextAnswer = Omit<ApiAnswer, 'data'> & { readonly text: string; read
 export type CallFailure = Failure<{
   code: ApiFailure
   at: At
-  /** A write may have taken effect. */
+  /** Whether a write may have taken effect despite the failure. */
   mayHaveArrived: boolean
 }>
 export type CallOutcome<T> = Result<{ value: T }, CallFailure>
@@ -45,17 +45,17 @@ export type EndpointParts = {
   readonly auth: ProxmoxAuth
   readonly tls?: Pinning
   readonly timeoutMs: number
-  /** Shared by all endpoints of a cluster. */
+  /** The concurrency limit that all endpoints of a cluster share. */
   readonly overall: Slots
 }
 
 const MAX_BYTES = 8 * 1024 * 1024
-/** One endpoint's calls at a time: three rhythms and a question. */
+/** Each endpoint allows one call for each of the three polling lanes, plus one on-demand call. */
 const CALLS_AT_ONCE = 4
 
-/** One node's API, asked at its own address. Nothing here throws for what a network or a server can do. */
+/** A client for the API of one node. Network and server errors are returned as values and never thrown. */
 export class Endpoint {
-  /** `https://10.0.0.1:8006`, as it is shown to people: never with a user or a path. */
+  /** The address as it is displayed, such as `https://10.0.0.1:8006`. It never includes a user or a path. */
   readonly name: string
   readonly #parts: EndpointParts
   readonly #connection: Connection | undefined
@@ -80,7 +80,7 @@ export class Endpoint {
     return this.#stats.list()
   }
 
-  /** For sentences. */
+  /** Sets the node name that is used in error messages. */
   knownAs(node: string): void {
     this.#node = node
   }
@@ -102,7 +102,7 @@ export class Endpoint {
     return { ok: true, value: { ...times, data: body.data } }
   }
 
-  /** The bare text of an answer with 200; with `keep-end` of one that is too long only its end. */
+  /** Returns the raw body of a 200 response. With `keep-end`, an oversized body is truncated to its end. */
   async callText(
     request: ApiRequest,
     options: CallOptions,
@@ -153,7 +153,7 @@ export class Endpoint {
         return this.#failed(request, answer.code, answer.sentence, answer.mayHaveArrived)
       }
       if (refusal === undefined) return { ok: true, value: timed(answer, sent, at) }
-      // One new login: the ticket may have run out, or the cluster have changed its key.
+      // The client logs in again once, because the ticket may have expired or the cluster may have changed its key.
       if (refusal.code === 'unauthorized' && attempt === 1 && this.#identity.refused(shown.headers)) continue
       return this.#failed(request, refusal.code, refusal.sentence, mayHaveArrived(answer.status, refusal.code))
     }
@@ -224,14 +224,17 @@ function timed(answer: RawAnswer, sent: At, at: At): TextAnswer {
     text: answer.text,
     droppedBytes: answer.droppedBytes,
     at,
-    // The header has whole seconds, cut off: half a second later is nearer to the truth. Of an answer that was long on
-    // its way nobody can say when the clock was read.
+    // The header is truncated to whole seconds, so half a second is added. It is ignored after a slow response, because
+    // it is then unknown when the node read its clock.
     ...(Number.isNaN(date) || at.monoMs - sent.monoMs > LONG_ON_ITS_WAY_MS ? {} : { clockS: date / 1000 + 0.5 }),
     clockOursS: (sent.wallMs + at.wallMs) / 2000,
   }
 }
 
-/** Of a refused write: 595 is a peer that could not be connected to, the others came of a call that was on its way. */
+/**
+ * Reports whether a failed write may have taken effect. Status 595 means that the proxy could not connect to the peer.
+ * Most other server errors occur after the call was forwarded.
+ */
 function mayHaveArrived(status: number, code: ApiFailure): boolean {
   return status >= 500 && status !== 501 && status !== 595 && code !== 'no-quorum'
 }
@@ -244,10 +247,10 @@ function notJson(text: string): string {
   return beginning === '' ? 'returned an empty body instead of JSON' : 'returned invalid or incomplete JSON'
 }
 
-/** A socket does not run faster with a lab's clock: a call always has a real second. */
+/** Sockets do not speed up with the lab's clock, so a call gets at least this much real time. */
 const REAL_MS = 1_000
 
-/** Aborts when its time is over, or when one of `others` does. */
+/** Provides a signal that aborts on timeout, or when any of the other signals aborts. */
 class Deadline {
   readonly ms: number
   readonly #over = new AbortController()
@@ -276,7 +279,7 @@ class Deadline {
     return this.#over.signal
   }
 
-  /** It ended because its time was over. */
+  /** Reports whether the signal aborted because of the timeout. */
   get passed(): boolean {
     return this.#passed
   }
@@ -290,7 +293,7 @@ class Deadline {
 
 type Counted = { calls: number; bytes: number; errors: Partial<Record<ApiFailure, number>>; lastDurationMs: number }
 
-/** What the calls of one endpoint cost and came to, by what they were for. */
+/** Counts the calls, bytes and errors of one endpoint by section. */
 class CallStats {
   readonly #endpoint: string
   readonly #bySection = new Map<string, Counted>()

@@ -5,22 +5,22 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ProxmoxAuth } from '../settings.ts'
 
 type Headers = Readonly<Record<string, string>>
-/** The sentence goes on from the name of the endpoint. */
+/** An authentication failure. Its message is meant to follow the name of the endpoint. */
 export type NoHeaders = CodedFailure<ApiFailure>
 type HeadersOutcome = Result<{ headers: Headers }, NoHeaders>
 
-/** `POST /access/ticket` at the endpoint, without credentials. */
+/** The means to send an unauthenticated `POST /access/ticket` to the endpoint. */
 type Login = {
   readonly post: (params: Readonly<Record<string, string>>) => Promise<Result<{ data: unknown }, NoHeaders>>
   readonly clock: Clock
 }
 
-/** What shows one endpoint who asks. */
+/** Authenticates the requests to one endpoint. */
 export interface Identity {
   headers(method: 'GET' | 'POST' | 'PUT' | 'DELETE', login: Login): Promise<HeadersOutcome>
-  /** After a 401 that came for these headers: whether a second try may go better. */
+  /** Handles a 401 response to these headers, and reports whether a retry may succeed. */
   refused(headers: Headers): boolean
-  /** `text` from outside, without what must stay secret: a server may repeat what it was sent. */
+  /** Redacts secrets from a server's text, because a server may echo what it received. */
   veiled(text: string): string
 }
 
@@ -42,7 +42,10 @@ function veil(text: string, secrets: readonly (string | undefined)[]): string {
   )
 }
 
-/** An API token: one header, for writes too. Read again each time, so that a rotated one takes effect. */
+/**
+ * Authenticates with an API token, which needs only one header even for writes. The secret is read for each call, so
+ * that a rotated token takes effect.
+ */
 export class Token implements Identity {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'token' }>
   #shown: string | undefined
@@ -73,14 +76,14 @@ export class Token implements Identity {
   }
 }
 
-/** A ticket lives two hours; a new one is fetched well before. */
+/** A ticket is valid for two hours and is renewed well before it expires. */
 const RENEW_MS = 3_600_000
 
 type Ticket = { readonly value: string; readonly cookie: string; readonly csrf: string; readonly sinceMs: number }
 
 /**
- * Logs in with name and password, and again each hour: with the password, since a renewal by the old ticket would end
- * with the first two hours in which the node could not be reached.
+ * Logs in with a user name and password every hour. It does not renew with the old ticket, because that would fail once
+ * the node had been unreachable for two hours.
  */
 export class TicketSession implements Identity {
   readonly #auth: Extract<ProxmoxAuth, { readonly kind: 'ticket' }>
@@ -102,7 +105,7 @@ export class TicketSession implements Identity {
   }
 
   refused(headers: Headers): boolean {
-    // Another call may have fetched a new one meanwhile.
+    // Another call may have fetched a new ticket in the meantime.
     if (this.#ticket?.cookie === headers.cookie) this.#ticket = undefined
     return true
   }
@@ -111,7 +114,7 @@ export class TicketSession implements Identity {
     return veil(text, [this.#password, this.#ticket?.value, this.#ticket?.cookie, this.#ticket?.csrf])
   }
 
-  /** One login at a time, however many calls wait for it. */
+  /** Logs in again. Concurrent calls share a single login. */
   #renewed(login: Login): Promise<Ticket | NoHeaders> {
     this.#pending ??= this.#logIn(login).finally(() => {
       this.#pending = undefined

@@ -2,14 +2,14 @@ import type { ApiFailure } from '../../core/cluster/types.ts'
 import { parseJsonObject } from '../../core/json.ts'
 import type { RawAnswer } from './connection.ts'
 
-/** Goes on from the name of the endpoint. */
+/** An error response. Its message is meant to follow the name of the endpoint. */
 export type Refusal = { readonly code: ApiFailure; readonly sentence: string }
 
 const MAX_WORDS = 300
 
 /**
- * What an answer other than 200 means. pveproxy puts the error's text into the reason phrase and, in most versions, into
- * `message`; errors of parameters are in `errors`. `veiled` takes out what must stay secret.
+ * Classifies a response other than 200. pveproxy puts the error text into the reason phrase and, in most versions, into
+ * `message`. Parameter errors are in `errors`. Secrets are redacted from the text.
  */
 export function refusalOf(
   answer: RawAnswer,
@@ -17,12 +17,12 @@ export function refusalOf(
   veiled: (text: string) => string,
 ): Refusal {
   const { status } = answer
-  // Before anything is cut from it: half a secret would not be known for one.
+  // Secrets are redacted before truncation, because a partial secret would no longer be recognized.
   const words = tidy(veiled(wordsOf(answer)))
   if (status === 401) return refusal('unauthorized', 'does not accept the credentials', words)
   if (status === 403) return forbidden(words)
   if (status === 404 || status === 501) return refusal('not-supported', 'does not know this call', words)
-  // AnyEvent::HTTP's own codes: pveproxy could not reach the node, or pvedaemon, that it passed the call on to.
+  // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
   if (status >= 595 && status <= 599) return refusal('peer-unreachable', 'could not forward the call', words)
   if (status >= 300 && status < 400) {
     return refusal('malformed-answer', `answers ${status}, a redirect: this is not the address of a Proxmox API`, '')
@@ -32,7 +32,7 @@ export function refusalOf(
   return refusal('malformed-answer', `answers ${status}, which the Proxmox API never does`, words)
 }
 
-/** `Permission check failed (/nodes/pve1, Sys.Modify)`, or two privileges with `|`. */
+/** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
 function forbidden(words: string): Refusal {
   const [, path, privileges] = /\((\/[^,)]*),\s*([A-Za-z.|, ]+)\)/.exec(words) ?? []
   if (path === undefined || privileges === undefined) return refusal('forbidden', 'does not permit the call', words)
@@ -44,7 +44,7 @@ function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PU
   if (/no quorum|not quorate|cluster not ready/i.test(words)) {
     return refusal('no-quorum', 'has no quorum', words)
   }
-  // pmxcfs is read-only without quorum, and that is all that a write learns.
+  // pmxcfs is read-only without quorum, and a write then fails with nothing more than "permission denied".
   if (method !== 'GET' && /permission denied/i.test(words)) {
     return refusal('no-quorum', 'could not write, probably for lack of quorum', words)
   }
@@ -73,7 +73,7 @@ function wordsOf({ reason, text }: RawAnswer): string {
   return [message, ...details].join('; ')
 }
 
-/** From outside: one line, no control characters, of bounded length. */
+/** Reduces untrusted text to a single line of limited length without control characters. */
 export function tidy(text: string): string {
   const line = text.replace(/[\p{Cc}\s]+/gu, ' ').replace(/^[\s;]+|[\s;]+$/g, '')
   return line.length > MAX_WORDS ? `${line.slice(0, MAX_WORDS)}...` : line

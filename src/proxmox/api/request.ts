@@ -1,23 +1,23 @@
-/** One call of the API: a path as the API's schema writes it, and all its parameters, those of the path too. */
+/** One API request, with a path template from the API schema and all parameters, including those of the path. */
 export type ApiRequest = {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
-  /** `/nodes/{node}/journal`. */
+  /** The path template, such as `/nodes/{node}/journal`. */
   readonly path: string
   readonly params?: Readonly<Record<string, string | number | boolean | undefined>>
 }
 
 export type Written = {
-  /** With the query of a GET. */
+  /** The request path, including the query string of a GET. */
   readonly target: string
-  /** The form of a POST, empty where it has no parameters. */
+  /** The form body of a POST or PUT, which is empty if there are no parameters. */
   readonly body?: string
 }
 
 const ROOT = '/api2/json'
 
 /**
- * The request as it goes over the wire. Everything is percent-encoded, `=` and `;` too: cursors and UPIDs hold them, and
- * pveproxy splits forms at both. Booleans are 0 and 1.
+ * Encodes a request. `=` and `;` are percent-encoded too, because cursors and UPIDs contain them and pveproxy splits
+ * forms at both. Booleans are sent as 0 and 1.
  */
 export function written({ method, path, params = {} }: ApiRequest): Written {
   const inPath = new Set<string>()
@@ -33,7 +33,7 @@ export function written({ method, path, params = {} }: ApiRequest): Written {
   return { target: ROOT + filled + (form === '' ? '' : `?${form}`) }
 }
 
-/** `GET /nodes/pve1/status`, for people. */
+/** Formats a request for error messages, such as `GET /nodes/pve1/status`. */
 export function spoken({ method, path, params = {} }: ApiRequest): string {
   return `${method} ${path.replace(/\{([^}]+)\}/g, (_, name: string) => String(params[name] ?? name))}`
 }

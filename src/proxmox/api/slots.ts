@@ -1,4 +1,4 @@
-/** At most so many at a time; the others wait in the order in which they came. */
+/** A semaphore that serves waiting callers in order of arrival. */
 export class Slots {
   readonly #max: number
   #taken = 0
@@ -8,7 +8,7 @@ export class Slots {
     this.#max = max
   }
 
-  /** Whether one was got: not where `signal` aborted before. */
+  /** Waits for a free slot. Returns false if `signal` aborts first. */
   async take(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return false
     if (this.#taken < this.#max) {

@@ -9,14 +9,14 @@ import { readTaskEnd } from '../reading/task-end.ts'
 import type { ClusterAsk } from './ask-cluster.ts'
 import { explainTask } from './questions.ts'
 
-/** For a guest to start; pvedaemon itself gives a machine with much memory minutes. */
+/** The timeout for starting a guest. pvedaemon itself allows several minutes for a VM with much memory. */
 const START_LIMIT_MS = 600_000
-/** Beyond the time that a guest is given to shut down. */
+/** The extra time to wait after the shutdown timeout of a guest. */
 const STOP_SLACK_MS = 60_000
-/** The longest that can be configured; the caller's signal ends the wait sooner. */
+/** This is the longest migration timeout that can be configured. The caller's signal ends the wait sooner. */
 const MIGRATION_LIMIT_MS = 86_400_000
 
-/** Carries out an action by the calls of the API that it takes, and waits for its task where it has one. */
+/** Performs an action through the API, and waits for its task if it starts one. */
 export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: AbortSignal): Promise<ActOutcome> {
   const send = async (requests: readonly ApiRequest[], node?: string): Promise<ActOutcome> => {
     for (const request of requests) {
@@ -36,10 +36,10 @@ export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: A
       return actOnGuest(cluster, action, signal)
     case 'migrate-guest':
       return migrate(cluster, action, signal)
-    // Best asked of the node itself, which needs no quorum for it.
+    // The request goes to the node itself first, which does not need quorum for it.
     case 'shutdown-node':
       return send([post('/nodes/{node}/status', { node: action.node, command: 'shutdown' })], action.node)
-    // Sent by whichever node is asked: the node itself sleeps.
+    // Any other node sends the packet, because the target node is off.
     case 'wake':
       return send([post('/nodes/{node}/wakeonlan', { node: action.node })])
     case 'replicate':
@@ -51,9 +51,9 @@ export async function act(cluster: ClusterAsk, action: ClusterAction, signal?: A
 }
 
 /**
- * One old manager among new ones would not obey: each node has to know the call. The release does not show it: it came
- * with pve-ha-manager 5.1.3, which 9.1 has by an update, and with it the entry `fencing` of the status
- * (PVE/API2/HA/Status.pm). Where HA was not read, asking is the way to learn it.
+ * Returns a failure if any node is too old to disarm HA, because a single old manager would ignore the request. The
+ * feature came with pve-ha-manager 5.1.3, which 9.1 gets as an update, so it is detected by the `fencing` entry of the
+ * HA status (PVE/API2/HA/Status.pm) instead of the release. If the HA status was not read, the call is simply tried.
  */
 function tooOldToDisarm(cluster: ClusterAsk): ActOutcome | undefined {
   const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
@@ -73,7 +73,7 @@ function haRequests(action: ActionOf<'quiet-ha' | 'arm-ha'>): readonly ApiReques
   return [post('/cluster/ha/status/disarm-ha', { 'resource-mode': action.mode ?? 'ignore' })]
 }
 
-/** Ends with its task. Starting a guest that runs already is a task that fails with these words. */
+/** Starts or stops a guest and waits for the task. Starting a guest that is already running makes the task fail. */
 async function actOnGuest(
   cluster: ClusterAsk,
   action: ActionOf<'start-guest' | 'stop-guest'>,
@@ -93,8 +93,8 @@ async function actOnGuest(
 }
 
 /**
- * `migrate_vm` of qemu-server 9.2.6 and pve-container 6.1.10. Replicated disks need `with-local-disks`, too; whether
- * others may be copied is the caller's decision.
+ * Migrates a guest with `migrate_vm` (qemu-server 9.2.6, pve-container 6.1.10). Replicated disks need
+ * `with-local-disks` too. The caller decides whether other disks may be copied.
  */
 async function migrate(
   cluster: ClusterAsk,
@@ -116,13 +116,13 @@ async function orderStop(
   { force, timeoutMs }: ActionOf<'stop-guest'>,
 ): Promise<ApiOutcome<unknown>> {
   if (force !== true) return order('shutdown', { timeout: Math.max(1, Math.round(timeoutMs / 1_000)), forceStop: 1 })
-  // A shutdown that still waits for the guest holds its lock: from 8.2 on it is ended first (PVE/API2/Qemu.pm).
+  // A pending shutdown holds the guest's lock. Since 8.2, this parameter cancels it first (PVE/API2/Qemu.pm).
   const outcome = await order('stop', { 'overrule-shutdown': 1 })
   // Older versions reject that parameter.
   return !outcome.ok && outcome.code === 'rejected' ? order('stop') : outcome
 }
 
-/** `node` is asked first. */
+/** Sends a write request, preferring the endpoint of `node`. */
 export async function write(
   cluster: ClusterAsk,
   node: string | undefined,
@@ -146,9 +146,9 @@ const EVERY_MS = 1_000
 const MAX_EVERY_MS = 5_000
 
 /**
- * Waits until a task has ended, asking once a second and then more seldom. A question that fails is asked again: the
- * task goes on, whether or not its node can be reached just now. After `limitMs` it may still be running.
- * The status of a failed task includes the reason from its log.
+ * Polls a task until it ends, first every second and then less often. Failed polls are retried, because the task
+ * continues even if its node is unreachable. After `limitMs` the task may still be running. The status of a failed task
+ * includes the reason from its log.
  */
 export async function waitForTask(
   cluster: ClusterAsk,

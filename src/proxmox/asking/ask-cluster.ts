@@ -3,12 +3,11 @@ import type { Clock } from '../../ports/clock.ts'
 import type { ApiOutcome } from '../../ports/cluster.ts'
 import type { CallFailure, CallOutcome, Endpoint } from '../api/endpoint.ts'
 
-/** What questions and actions outside the rhythm need of the cluster. */
+/** The access to a cluster that on-demand queries and actions need. */
 export type ClusterAsk = {
   readonly clock: Clock
   /**
-   * At the endpoint of `node` where one is given and has one, else and if it cannot answer at others, those with quorum
-   * first.
+   * Sends a call to the endpoint of `node` if there is one, and falls back to the others, preferring those with quorum.
    */
   readonly ask: <T>(
     kind: 'read' | 'write',
@@ -18,7 +17,9 @@ export type ClusterAsk = {
   readonly views: () => ClusterViews
 }
 
-/** Another endpoint may know more of it. What is not permitted or does not exist is the same everywhere. */
+/**
+ * These failures are worth retrying on another endpoint. Missing permissions and objects are the same on every node.
+ */
 const ELSEWHERE: ReadonlySet<ApiFailure> = new Set([
   'unreachable',
   'timeout',
@@ -33,8 +34,8 @@ const ELSEWHERE: ReadonlySet<ApiFailure> = new Set([
 const MAX_TRIES = 3
 
 /**
- * Asks one endpoint after the other until one answers; each call has its own deadline. A write goes on only where it
- * surely did not arrive. Where none answers the failure of the first is reported, which is the one that should know.
+ * Tries the endpoints in turn until one responds, each with its own timeout. A write is retried only if it certainly
+ * did not arrive. If all fail, it returns the failure of the first, which is the preferred endpoint.
  */
 export async function askCluster<T>(
   endpoints: readonly Endpoint[],

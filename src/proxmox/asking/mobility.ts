@@ -8,7 +8,9 @@ import type { ClusterAsk } from './ask-cluster.ts'
 
 type Get = (path: string, params?: ApiRequest['params']) => Promise<ApiOutcome<{ readonly data: unknown }>>
 
-/** Where a guest such as `qemu/100` could be migrated to. Needs VM.Migrate, and fails while the guest is locked. */
+/**
+ * Finds out where a guest such as `qemu/100` can be migrated. It needs VM.Migrate, and fails while the guest is locked.
+ */
 export async function askMobility(
   cluster: ClusterAsk,
   guest: string,
@@ -40,14 +42,14 @@ export async function askMobility(
 type OtherConfigs = ApiOutcome<{ readonly pending?: unknown; readonly snapshots: readonly unknown[] }>
 const NO_OTHER_CONFIGS: OtherConfigs = { ok: true, value: { snapshots: [] } }
 
-/** The precheck of a container says nothing of volumes, so its pending changes and its snapshots are read one by one. */
+/** Reads the pending changes and each snapshot of a container, because its migration precheck does not list volumes. */
 async function askOtherConfigs(get: Get, params: ApiRequest['params'], current: unknown): Promise<OtherConfigs> {
   const path = '/nodes/{node}/lxc/{vmid}/config'
   const pending = await get(path, params)
   if (!pending.ok) return pending
   const listed = await get('/nodes/{node}/lxc/{vmid}/snapshot', params)
   if (!listed.ok && listed.code !== 'not-supported') return listed
-  // Without the list, the configuration still names the snapshot that it descends from.
+  // If snapshots cannot be listed, the configuration still names its parent snapshot.
   const names = listed.ok ? (rows(listed.value.data) ?? []).map(({ name }) => name) : [row(current)?.parent]
   const snapshots: unknown[] = []
   for (const snapshot of names.map(text).filter((name) => name !== '' && name !== 'current')) {
@@ -60,7 +62,10 @@ async function askOtherConfigs(get: Get, params: ApiRequest['params'], current: 
 
 const batches = new WeakMap<object, Map<string, ReturnType<Get>>>()
 
-/** The HA rules name the guests of the whole cluster, so they are fetched once for a batch and not for each guest. */
+/**
+ * Caches responses for a batch of guests, because the HA rules cover the whole cluster and need to be fetched only
+ * once.
+ */
 function onceIn(batch: object, get: Get): Get {
   const answers = batches.get(batch) ?? new Map<string, ReturnType<Get>>()
   batches.set(batch, answers)

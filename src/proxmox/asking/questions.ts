@@ -16,13 +16,13 @@ import type { ClusterAsk } from './ask-cluster.ts'
 
 const DEFAULT_JOURNAL_BYTES = 4 * 1024 * 1024
 const MAX_JOURNAL_BYTES = 32 * 1024 * 1024
-/** Of the usual deadline. */
+/** Journal requests get this multiple of the normal timeout. */
 const JOURNAL_PATIENCE = 3
 const JOURNAL_PATH = '/nodes/{node}/journal'
 
 /**
- * A node's journal. Of one that is longer than `maxBytes` the end is kept: the last lines before a reset are the ones
- * that matter. `lastEntries` and a range exclude each other in the API: with a range, the last lines of it are taken here.
+ * Reads a node's journal. If it exceeds `maxBytes`, the end is kept, because the last lines before a reset matter most.
+ * The API does not accept `lastEntries` together with a range, so in that case the limit is applied here.
  */
 export async function askJournal(
   cluster: ClusterAsk,
@@ -34,10 +34,10 @@ export async function askJournal(
   const ranged = sinceS !== undefined || untilS !== undefined || startCursor !== undefined
   const params = {
     node,
-    // A cursor says where to begin, too, and the API takes one of the two.
+    // The API accepts either a start time or a cursor, but not both.
     ...(startCursor === undefined ? { since: whole(sinceS) } : { startcursor: startCursor }),
     until: whole(untilS),
-    // 0 would be taken for no limit.
+    // The API would treat 0 as no limit.
     ...(ranged ? {} : { lastentries: Math.max(1, whole(lastEntries ?? 1000) ?? 1) }),
   }
   const maxBytes = Math.min(query.maxBytes ?? DEFAULT_JOURNAL_BYTES, MAX_JOURNAL_BYTES)
@@ -58,7 +58,10 @@ function whole(value: number | undefined): number | undefined {
   return value === undefined ? undefined : Math.max(0, Math.floor(value))
 }
 
-/** Proxmox's own round-robin data. Every node keeps that of all nodes and guests, so a dead one's can be read, too. */
+/**
+ * Reads Proxmox's round-robin data. Every node stores the data of all nodes and guests, so it is available for dead
+ * nodes too.
+ */
 export async function askHistory(
   cluster: ClusterAsk,
   query: HistoryQuery,
@@ -95,7 +98,7 @@ function placeOf(cluster: ClusterAsk, target: string): Place | undefined {
   return { node, path: `/nodes/{node}/${kind}/{vmid}/rrddata`, params: { node, vmid: Number(first) } }
 }
 
-/** By the newest view that has quorum and knows the guest; else by the newest one. */
+/** Returns the node of a guest from the newest view that lists it, preferring views with quorum. */
 function nodeOfGuest(cluster: ClusterAsk, guest: string): string | undefined {
   const now = cluster.clock.now()
   const known = Object.values(cluster.views().views).flatMap(({ resources, status }) => {
@@ -108,10 +111,13 @@ function nodeOfGuest(cluster: ClusterAsk, guest: string): string | undefined {
   return known[0]?.node
 }
 
-/** A list that is as long as this may be cut off. */
+/** A task list of this length may be truncated. */
 const MAX_TASKS = 2_000
 
-/** `guest`: `qemu/100`. A list of tasks that cannot be read, or not as a whole, is missing in the answer. */
+/**
+ * Reads the configuration and tasks of a guest such as `qemu/100`. The tasks are omitted if they cannot be read
+ * completely.
+ */
 export async function lookAtGuest(
   cluster: ClusterAsk,
   guest: string,
@@ -132,7 +138,7 @@ export async function lookAtGuest(
   return { ok: true, value: { config, ...(tasks === undefined || tasks.length >= MAX_TASKS ? {} : { tasks }) } }
 }
 
-/** What our token, or user, may do, by path. */
+/** Returns the privileges of the configured token or user, keyed by path. */
 export async function askPermissions(
   cluster: ClusterAsk,
   signal?: AbortSignal,
@@ -150,8 +156,8 @@ export async function askPermissions(
 const MAC = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
 
 /**
- * `wakeonlan` of `GET /nodes/{node}/config`: `bc:24:11:00:00:01`, or `mac=...,bind-interface=...`; missing where none was
- * set (PVE/NodeConfig.pm of pve-manager 9.2). Asked of the node itself, and needs Sys.Audit on /.
+ * Reads `wakeonlan` from `GET /nodes/{node}/config`. The value is `bc:24:11:00:00:01`, `mac=...,bind-interface=...` or
+ * unset (PVE/NodeConfig.pm in pve-manager 9.2). The request goes to the node itself and needs Sys.Audit on /.
  */
 export async function askWakeAddress(
   cluster: ClusterAsk,
@@ -170,7 +176,10 @@ export async function askWakeAddress(
   return { ok: true, value: MAC.exec(text(config.wakeonlan))?.[1] }
 }
 
-/** The node checks each of its storages for this call, so the answer is never from an earlier boot. */
+/**
+ * Reads the storage status of a node. The node checks each storage for this call, so the result is never from an
+ * earlier boot.
+ */
 export async function askStorages(
   cluster: ClusterAsk,
   node: string,

@@ -9,12 +9,12 @@ import type { ClusterAsk } from './ask-cluster.ts'
 
 /** Snapshots of a large qcow2 image on NFS take minutes. */
 const TASK_LIMIT_MS = 1_800_000
-/** Of the usual deadline: a backup server reads the manifest of each backup that it lists. */
+/** Listing gets this multiple of the normal timeout, because a backup server reads the manifest of each backup. */
 const PATIENCE = 3
 
 /**
- * By PVE/API2/LXC/Snapshot.pm of pve-container 6.1.10, PVE/API2/Qemu.pm of qemu-server 9.2.6, and
- * PVE/API2/Storage/Content.pm of pve-storage 9.1.
+ * Manages the snapshots of a guest and lists its backups. See PVE/API2/LXC/Snapshot.pm (pve-container 6.1.10),
+ * PVE/API2/Qemu.pm (qemu-server 9.2.6) and PVE/API2/Storage/Content.pm (pve-storage 9.1).
  */
 export function restorePoints(
   cluster: ClusterAsk,
@@ -62,7 +62,7 @@ export function restorePoints(
           content: 'backup',
           vmid,
         })
-        // A number that was a VM's may now be a container's.
+        // An ID that once belonged to a VM may now belong to a container.
         if (found.ok) value.push(...found.value.filter(({ subtype }) => (subtype ?? type) === type).map(backupOf))
         else failed ??= found
       }

@@ -6,12 +6,15 @@ import type { ApiRequest } from '../api/request.ts'
 import type { ClusterAsk } from '../asking/ask-cluster.ts'
 import { flag, maybeNumber, type Row, row, text } from '../reading/loose.ts'
 
-/** The guest decides what its agent answers, and may belong to somebody else. */
+/** Responses are limited in size because the guest controls its agent and may not be trusted. */
 const MAX_ANSWER_BYTES = 64 * 1024
 const MAX_RUN_MS = 60_000
 const RUN_POLL_MS = 500
 
-/** One VM's guest agent, by PVE/API2/Qemu/Agent.pm and PVE/QemuServer/Agent.pm of qemu-server 7.4-7 and 9.2.6. */
+/**
+ * A client for the guest agent of one VM. See PVE/API2/Qemu/Agent.pm and PVE/QemuServer/Agent.pm in qemu-server 7.4-7
+ * and 9.2.6.
+ */
 export class GuestAgent {
   readonly #cluster: ClusterAsk
   readonly #vm: Vm
@@ -27,10 +30,11 @@ export class GuestAgent {
     const { node, vmid } = this.#vm
     const request = { method, path: `/nodes/{node}/qemu/{vmid}/agent/${command}`, params: { node, vmid, ...more } }
     const options = { section: 'agent', signal: this.#signal, maxBytes: MAX_ANSWER_BYTES }
-    // As a write, which is not repeated: an agent that does not reply blocks a pvedaemon worker for 3 s each time.
+    // The call is sent as a write so that it is not retried, because an unresponsive agent blocks a pvedaemon worker
+    // for 3 s each time.
     const outcome = await this.#cluster.ask('write', node, (endpoint) => endpoint.call(request, options))
     if (outcome.ok) return { ok: true, value: row(outcome.value.data) ?? {} }
-    // Proxmox answers 500 to all of these.
+    // Proxmox returns status 500 for all of these errors, so only the text distinguishes them.
     const { sentence } = outcome
     const error = /Agent error: (.*)/.exec(sentence)?.[1]
     if (error !== undefined) return failure('agent-error', `The guest agent says: ${error}`)
@@ -41,7 +45,7 @@ export class GuestAgent {
     return noReply ? failure('agent-no-reply', 'The guest agent is not responding.') : outcome
   }
 
-  /** Undefined if the file does not exist. */
+  /** Reads a file in the guest. The value is undefined if the file does not exist. */
   async read(file: string): Promise<VmOutcome<string | undefined>> {
     const outcome = await this.call('GET', 'file-read', { file })
     if (outcome.ok) return { ok: true, value: text(outcome.value.content).trim() }

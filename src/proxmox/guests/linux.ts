@@ -4,14 +4,15 @@ import type { VmOutcome } from '../../ports/vms.ts'
 import { tidy } from '../api/refusals.ts'
 import type { GuestAgent } from './agent.ts'
 
-// What is read and run inside a Linux guest. test/peers/guest-watchdog.test.ts tries it on Debian's kernel.
+// This file reads state and runs scripts in a Linux guest. test/peers/guest-watchdog.test.ts tests it on Debian's
+// kernel.
 
 const TIMERS = '/sys/class/watchdog'
-/** The chipset of a q35 machine, or softdog, may come before the i6300esb. */
+/** The watchdog of the q35 chipset, or softdog, may be numbered before the i6300esb. */
 const TIMER_NAMES = ['watchdog0', 'watchdog1', 'watchdog2']
-/** WDIOF_CARDRESET in `bootstatus`. */
+/** The WDIOF_CARDRESET bit in `bootstatus`. */
 const CARD_RESET = 32
-/** The driver's `max_timeout`. */
+/** The `max_timeout` of the i6300esb driver. */
 const MAX_TIMEOUT_S = 2046
 const MAX_LISTED = 8
 
@@ -55,7 +56,7 @@ async function readTimer(agent: GuestAgent, name: string): Promise<VmOutcome<Tim
   return { ok: true, value: { name, timeoutS, causedBoot: (Number(status.value) & CARD_RESET) !== 0 } }
 }
 
-/** Changes nothing. In particular it never opens the device, which would start the timer. */
+/** This script only reads. In particular, it never opens the watchdog device, which would start the timer. */
 export const INSPECT_SCRIPT = String.raw`echo "kernel $(uname -r)"
 if [ -d /sys/module/i6300esb ]; then echo 'module loaded'
 elif grep -qs '/i6300esb\.ko' "/lib/modules/$(uname -r)/modules.dep"; then echo 'module available'
@@ -82,8 +83,9 @@ export function readInspection(output: string): GuestInspection | undefined {
 }
 
 /**
- * A loaded kdump kernel or a short `kernel.panic` would bring the guest back without its watchdog. Both changes last
- * only until the next boot. The panic is delayed so that the agent can still report the exit code.
+ * Returns a script that crashes the guest's kernel. It unloads kdump and sets `kernel.panic` until the next boot,
+ * because either could restart the guest without its watchdog. The panic is delayed so that the agent can still report
+ * the exit code.
  */
 export function hangScript(fallbackS: number): string {
   return `set -e

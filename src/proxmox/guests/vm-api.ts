@@ -12,9 +12,9 @@ import { hangScript, INSPECT_SCRIPT, readBoot, readInspection } from './linux.ts
 
 const RESET_LIMIT_MS = 60_000
 
-/** The calls of PVE/API2/Qemu.pm (qemu-server 9.2.6) about watchdogs and resets. `signal` ends them all. */
+/** Wraps the watchdog and reset calls of PVE/API2/Qemu.pm (qemu-server 9.2.6). `signal` aborts all of them. */
 export function createVmApi(cluster: ClusterAsk, signal: AbortSignal): WritableVms {
-  // As writes, which are not repeated: every endpoint would forward to the same node and get the same error.
+  // Calls are sent as writes so that they are not retried, because every endpoint would forward them to the same node.
   const send = async (node: string, request: ApiRequest): Promise<VmOutcome> => {
     const outcome = await cluster.ask('write', node, (endpoint) => endpoint.call(request, { section: 'vms', signal }))
     return outcome.ok ? { ok: true, value: outcome.value.data } : outcome

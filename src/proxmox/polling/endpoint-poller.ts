@@ -7,7 +7,7 @@ import type { SectionOutcome, SectionReader, SectionValues } from './section.ts'
 import { sectionReaders } from './sections.ts'
 import { TaskLogs } from './tasks-section.ts'
 
-/** After such an answer to the first question nothing else is asked before that one is answered again. */
+/** If the status request fails with one of these codes, no other section is polled until it succeeds again. */
 const DOWN: ReadonlySet<ApiFailure> = new Set([
   'unreachable',
   'timeout',
@@ -19,31 +19,33 @@ const DOWN: ReadonlySet<ApiFailure> = new Set([
   'too-large',
   'peer-unreachable',
 ])
-/** From so many failures in a row on, one that is down is asked at every second poll only. */
+/** After this many consecutive failures, an endpoint is polled at half the normal rate. */
 const PATIENCE = 4
-/** Sections that are due within this part of a poll are asked together, on one connection. */
+/** Sections that are due within this fraction of the poll interval are requested together on one connection. */
 const TOGETHER = 0.1
-/** A long time: until woken. */
+/** A lane with nothing to poll sleeps this long unless it is woken. */
 const REST_MS = 3_600_000
 
 export type Reads = { readonly [S in Section]?: Read<SectionValues[S]> }
 
 export type PollerParts = {
   readonly clock: Clock
-  /** 0 to 1. */
+  /** Returns a random number from 0 to 1. */
   readonly random: () => number
   readonly pollMs: number
-  /** Of all endpoints of the cluster together; missing where there is only this one. */
+  /** The task logs that all endpoints of the cluster share. They can be omitted if there is only one endpoint. */
   readonly logs?: TaskLogs
   readonly configuredNode?: string
-  /** Whether this endpoint should be asked for more than how the cluster stands, and for what is asked of one only. */
+  /**
+   * Reports whether this endpoint should poll more than the status (`all`), and the cluster-wide sections too (`once`).
+   */
   readonly wanted: (poller: EndpointPoller) => { readonly all: boolean; readonly once: boolean }
   readonly changed: () => void
 }
 
 type Task = { readonly reader: SectionReader; dueMs: number; begun: number; applied: number }
 
-/** Asks one endpoint for its sections, each at its rhythm. It waits for no other endpoint, and none for it. */
+/** Polls each section of one endpoint at its own interval, independently of all other endpoints. */
 export class EndpointPoller {
   readonly endpoint: Endpoint
   readonly #parts: PollerParts
@@ -81,7 +83,7 @@ export class EndpointPoller {
     return this.#errors
   }
 
-  /** It answered when it was asked last how the cluster stands. */
+  /** Reports whether the endpoint responded to the last status request. */
   get up(): boolean {
     return this.#up
   }
@@ -90,7 +92,7 @@ export class EndpointPoller {
     return this.#parts.configuredNode
   }
 
-  /** By its own word; before its first one by ours. */
+  /** The node name that the endpoint reported, or the configured name until it has responded. */
   get node(): string | undefined {
     return localName(this.#reads.status?.value) ?? this.#parts.configuredNode
   }
@@ -106,7 +108,7 @@ export class EndpointPoller {
     await this.#loops
   }
 
-  /** Asks for these now, whatever their rhythm. */
+  /** Polls these sections immediately, regardless of their schedule. */
   async refresh(sections: readonly Section[]): Promise<void> {
     const wanted = this.#parts.wanted(this)
     const asked = sections.filter(
@@ -124,7 +126,7 @@ export class EndpointPoller {
         await this.#naps.nap(waitMs)
         continue
       }
-      // Drawn again each time, and never above 1: the endpoints drift apart, and no age grows beyond the rhythm.
+      // This jitter spreads the endpoints apart. It never exceeds 1, so data never gets older than its poll interval.
       const part = 1 - TOGETHER * this.#parts.random()
       let changed = false
       for (const task of this.#due(tasks)) {
@@ -152,7 +154,7 @@ export class EndpointPoller {
     return reader.section === 'status' || this.#up
   }
 
-  /** One section's turn: whether the view changed. */
+  /** Polls one section if this endpoint is responsible for it, and reports whether the view changed. */
   async #turn(task: Task, part: number): Promise<boolean> {
     const { section } = task.reader
     if (!this.#mayAsk(task)) return false
@@ -162,7 +164,7 @@ export class EndpointPoller {
       const wanted = this.#parts.wanted(this)
       if (!wanted.all || (isAskedOnce(section) && !wanted.once)) {
         task.dueMs = beganMs + pollMs
-        // What went wrong while it was asked here is nobody's trouble any more.
+        // This endpoint no longer polls the section, so its last error is irrelevant.
         return this.#forget(section)
       }
     }
@@ -183,7 +185,7 @@ export class EndpointPoller {
       resources: this.#reads.resources?.value,
     })
     const failure = outcome.ok ? undefined : outcome.code
-    // One that was asked later has answered before, or nobody waits any more.
+    // The result is discarded if a newer request has already completed or the poll was cancelled.
     if (turn < task.applied || this.#closed || failure === 'aborted') return failure
     task.applied = turn
     if (section === 'status') this.#heed(outcome as SectionOutcome<ClusterStatus>)
@@ -193,7 +195,7 @@ export class EndpointPoller {
 
   #apply(section: Section, outcome: SectionOutcome<unknown>): void {
     if (!outcome.ok) {
-      // While it is down every section carries the reason already.
+      // While the endpoint is down, every section already has that error.
       if (this.#up) this.#errors = { ...this.#errors, [section]: errorOf(outcome) }
       return
     }
@@ -205,16 +207,16 @@ export class EndpointPoller {
     this.#reads = { ...this.#reads, [section]: read }
   }
 
-  /** Of the first question: whether the endpoint is there, and which node it is. */
+  /** Uses the result of a status request to update whether the endpoint is up and which node it is. */
   #heed(outcome: SectionOutcome<ClusterStatus>): void {
     if (!outcome.ok) {
-      // Without the name of the node nothing else can be asked.
+      // The other sections cannot be requested without the name of the node.
       const down = DOWN.has(outcome.code) || this.node === undefined
       this.#failures += 1
       if (!down) return this.#rise()
       this.#up = false
       const error = errorOf(outcome)
-      // None of them is asked meanwhile, and this is why.
+      // No other section is polled while the endpoint is down, so each gets the same error.
       this.#errors = Object.fromEntries([...this.#tasks.keys()].map((section) => [section, error]))
       this.#downBecause = error
       return
@@ -222,7 +224,7 @@ export class EndpointPoller {
     this.#failures = 0
     if ('unchanged' in outcome) return
     const name = localName(outcome.value)
-    // Another machine answers at this address: what the former one said of itself is not its.
+    // A different node now responds at this address, so the data of the previous one is discarded.
     if (name !== localName(this.#reads.status?.value)) this.#reads = {}
     if (name !== undefined) this.endpoint.knownAs(name)
     this.#rise()
@@ -256,7 +258,7 @@ function errorOf({ at, code, sentence }: ReadError): ReadError {
   return { at, code, sentence }
 }
 
-/** Sleeps that can be ended all at once. */
+/** A set of sleeps that can all be interrupted at once. */
 class Naps {
   readonly #clock: Clock
   readonly #open = new Set<AbortController>()

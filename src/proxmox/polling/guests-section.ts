@@ -5,10 +5,10 @@ import { readAgentAddresses, readContainerAddresses, readGuestConfig } from '../
 import { type Asking, notUnderstood, type SectionOutcome, type SectionReader } from './section.ts'
 
 const HOUR_MS = 3_600_000
-/** Of all guests a twentieth is asked at a time, and never fewer than so many: after five minutes all are known. */
+/** Each poll reads a twentieth of the guests, but at least ten, so that all are known after five minutes. */
 const PART = 20
 const MIN_GUESTS = 10
-/** These concern one guest; others concern the whole section. */
+/** These errors affect only one guest. Any other error fails the whole section. */
 const OF_ONE_GUEST = new Set(['not-found', 'server-error', 'rejected', 'malformed-answer', 'not-supported'])
 
 type Known = {
@@ -19,14 +19,14 @@ type Known = {
 }
 
 /**
- * The settings of the guests that are on the node, read when one is new, when its row changed, and at most hourly: a
- * few at a time, so that the cost is steady however many there are.
+ * Reads the settings of the guests on a node when a guest is new, when its resource row changes, and otherwise about
+ * hourly. It reads a few at a time to keep the load steady.
  */
 export class GuestsSection implements SectionReader<'guests'> {
   readonly section = 'guests'
   readonly #random: () => number
   readonly #known = new Map<string, Known>()
-  /** The agent may not be asked; tried again after an hour. */
+  /** The time at which an agent request was last forbidden. Agent requests resume an hour later. */
   #agentForbiddenAt: At | undefined
 
   constructor(random: () => number) {
@@ -54,7 +54,7 @@ export class GuestsSection implements SectionReader<'guests'> {
       if (known.key !== keyOf(guest)) return [{ guest, urgency: HOUR_MS + late }]
       return late >= 0 ? [{ guest, urgency: late }] : []
     })
-    // One that changed goes before those whose hour is over.
+    // Guests that have changed are read before those whose data has merely expired.
     waiting.sort((a, b) => (a.urgency === b.urgency ? 0 : b.urgency - a.urgency))
     return waiting.slice(0, Math.max(MIN_GUESTS, Math.ceil(guests.length / PART))).map(({ guest }) => guest)
   }
@@ -71,13 +71,15 @@ export class GuestsSection implements SectionReader<'guests'> {
       config: config && { ...config, addresses: [...new Set([...config.addresses, ...reported])] },
       key: keyOf(guest),
       at: asking.now(),
-      // So that those that were read together are not all due together.
+      // The jitter keeps guests that were read together from expiring together.
       keepMs: HOUR_MS * (0.75 + this.#random() / 4),
     })
     return undefined
   }
 
-  /** Addresses that no setting holds. That they cannot be read is not an error: agents are often not there. */
+  /**
+   * Returns the addresses that a running guest reports. A failure is not an error, because many guests have no agent.
+   */
   async #reportedAddresses(guest: GuestRow, config: GuestConfig, asking: Asking): Promise<readonly string[]> {
     if (guest.status !== 'running') return []
     const params = { node: asking.node, vmid: guest.vmid }
@@ -99,7 +101,7 @@ export class GuestsSection implements SectionReader<'guests'> {
   }
 }
 
-/** What of a guest's row changes when its settings may have. */
+/** Returns the fields of a guest's resource row whose change suggests that its settings have changed. */
 function keyOf({ status, name, tags, lock, template, cpus, memoryMaxBytes, haState }: GuestRow): string {
   return JSON.stringify([status, name, tags, lock, template, cpus, memoryMaxBytes, haState])
 }

@@ -7,12 +7,12 @@ import { readNode } from '../reading/node.ts'
 import { type Asking, notUnderstood, type SectionOutcome, type SectionReader } from './section.ts'
 
 const STATUS = '/nodes/{node}/status'
-/** By so much the moment of its boot may seem to move: uptime is in whole seconds, and calls take a while. */
+/** The computed boot time may drift by this much, because uptime is in whole seconds and calls take time. */
 const SAME_BOOT_S = 30
-/** Where the boot id could not be read, privileges may have been given since. */
+/** An unreadable boot ID is requested again after this time, in case the privilege has been granted since. */
 const AGAIN_MS = 600_000
 
-/** Of the boot: the node's uptime at a time of ours. */
+/** The last known boot of a node, with its uptime at the time of a response. */
 type Boot = {
   readonly uptimeS: number
   readonly answer: ApiAnswer
@@ -20,7 +20,7 @@ type Boot = {
   readonly asked: ApiAnswer
 }
 
-/** What the node says of itself: its boot id is asked for only when its uptime shows another boot. */
+/** Reads the status of a node. The boot ID is requested only if the uptime indicates a new boot. */
 export class NodeSection implements SectionReader<'node'> {
   readonly section = 'node'
   #boot: Boot | undefined
@@ -45,7 +45,7 @@ export class NodeSection implements SectionReader<'node'> {
         return known.bootId
       }
     }
-    // One entry is enough for its cursor. Never 0 of them: pvedaemon takes that for no limit and sends the whole journal.
+    // One entry is enough to get a cursor. pvedaemon would treat 0 as no limit and send the whole journal.
     const params = { node: asking.node, lastentries: 1 }
     const journal = await asking.ask({ method: 'GET', path: '/nodes/{node}/journal', params })
     const part = journal.ok ? readJournal(JSON.stringify({ data: journal.value.data }), 0) : undefined

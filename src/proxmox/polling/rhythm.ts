@@ -1,14 +1,19 @@
 import type { ApiFailure, Section } from '../../core/cluster/types.ts'
 
-/** Sections of one lane are asked one after the other, so that a slow one delays no quick one. */
+/**
+ * Sections in one lane are polled sequentially. The lanes run in parallel, so that slow sections do not delay quick
+ * ones.
+ */
 export const LANES = ['quick', 'steady', 'slow'] as const
 export type Lane = (typeof LANES)[number]
 
 type Rhythm = {
   readonly lane: Lane
-  /** In polls, or in time where it does not matter how fast the rest is. */
+  /** The interval, either as a multiple of the poll interval or in minutes. */
   readonly every: { readonly polls: number } | { readonly minutes: number }
-  /** The same on every node, and dear: asked of one that has quorum. */
+  /**
+   * Marks an expensive section that is the same on every node. It is polled on only one node, which should have quorum.
+   */
   readonly once?: true
 }
 
@@ -22,7 +27,7 @@ const RHYTHMS: Readonly<Record<Section, Rhythm>> = {
   qdevice: { lane: 'steady', every: { polls: 4 } },
   votes: { lane: 'steady', every: { polls: 4 }, once: true },
   replication: { lane: 'steady', every: { polls: 4 } },
-  // A pass asks only for those that need it.
+  // Each pass reads only the guests that are due.
   guests: { lane: 'slow', every: { polls: 1 } },
   ceph: { lane: 'slow', every: { polls: 4 }, once: true },
   version: { lane: 'slow', every: { minutes: 10 } },
@@ -32,13 +37,13 @@ const RHYTHMS: Readonly<Record<Section, Rhythm>> = {
   updates: { lane: 'slow', every: { minutes: 60 } },
 }
 
-/** What a node does not have or permit changes when people change it. */
+/** Forbidden and unsupported sections are retried rarely, because they change only when an operator intervenes. */
 const SELDOM_MS = 600_000
 const SELDOM: ReadonlySet<ApiFailure> = new Set(['forbidden', 'not-supported'])
 
-/** A slow one that failed for another reason is not left alone for an hour. */
+/** After any other failure, a section is retried within this many polls. */
 const AGAIN_POLLS = 4
-/** At the start these wait up to a minute, so that a cluster is not asked for everything at once. */
+/** The first poll of these sections is delayed by up to a minute, to avoid a burst of requests at startup. */
 const SPREAD: ReadonlySet<Section> = new Set(['services', 'certificates', 'updates', 'backups'])
 const SPREAD_MS = 60_000
 
@@ -50,17 +55,17 @@ export function isAskedOnce(section: Section): boolean {
   return RHYTHMS[section].once === true
 }
 
-/** How long after the beginning a section is asked first. `random`: 0 to 1. */
+/** Returns the delay before the first poll of a section. `random` is between 0 and 1. */
 export function firstAfterMs(section: Section, random: number): number {
   return SPREAD.has(section) ? random * SPREAD_MS : 0
 }
 
-/** Milliseconds from one reading to the next. */
+/** Returns the milliseconds until the next poll of a section. */
 export function intervalMs(section: Section, pollMs: number, failure?: ApiFailure): number {
   const { every } = RHYTHMS[section]
   const usualMs = 'polls' in every ? every.polls * pollMs : Math.max(every.minutes * 60_000, pollMs)
   if (failure === undefined) return usualMs
-  // The view itself is asked for as ever: what else would show that it is permitted now?
+  // The status keeps its normal interval, because nothing else would show that access has been granted.
   if (SELDOM.has(failure)) return section === 'status' ? usualMs : Math.max(usualMs, SELDOM_MS)
   return Math.min(usualMs, AGAIN_POLLS * pollMs)
 }

@@ -40,29 +40,31 @@ export type SectionValues = {
   readonly ceph: Ceph
 }
 
-/** What a section may use to read itself. */
+/** The context that a section reader needs to make its requests. */
 export type Asking = {
-  /** The node that is asked; empty before its first answer. */
+  /** The name of the polled node, which is empty until its first response. */
   readonly node: string
   readonly ask: (request: ApiRequest) => Promise<CallOutcome<ApiAnswer>>
   readonly now: () => At
-  /** What the same node reported before. */
+  /** The resources that the same node last reported. */
   readonly resources?: Resources
 }
 
-/** `unchanged`: nothing had to be asked, and what was read before holds. */
+/**
+ * The result of polling a section. `unchanged` means that no request was needed and the previous value still applies.
+ */
 export type SectionOutcome<T> =
   | { readonly ok: true; readonly at: At; readonly value: T; readonly beside?: CallFailure }
   | { readonly ok: true; readonly at: At; readonly unchanged: true }
   | CallFailure
 
-/** One part of the view: how it is asked and read. One object for each endpoint, so it may remember. */
+/** Requests and parses one section of a node's view. Each endpoint has its own reader, so a reader may keep state. */
 export interface SectionReader<S extends Section = Section> {
   readonly section: S
   read(asking: Asking): Promise<SectionOutcome<SectionValues[S]>>
 }
 
-/** What one call returns, read by `read`. */
+/** Creates a reader that makes a single GET request and parses the response with `read`. */
 export function oneCall<S extends Section>(
   section: S,
   path: string,

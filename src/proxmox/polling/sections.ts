@@ -16,7 +16,7 @@ import { NodeSection } from './node-section.ts'
 import { notUnderstood, oneCall, readValue, type SectionReader } from './section.ts'
 import { type TaskLogs, TasksSection } from './tasks-section.ts'
 
-/** All sections, for one endpoint. `logs` is the same for all of a cluster. */
+/** Creates the readers of all sections for one endpoint. All endpoints of a cluster share `logs`. */
 export function sectionReaders(random: () => number, logs: TaskLogs): readonly SectionReader[] {
   return [
     oneCall('status', '/cluster/status', readClusterStatus),
@@ -40,7 +40,10 @@ export function sectionReaders(random: () => number, logs: TaskLogs): readonly S
 
 const CURRENT = '/cluster/ha/status/current'
 
-/** The manager's own words are asked for, too: how it sees the nodes is nowhere else. Without them the rest is reported. */
+/**
+ * Reads the HA status and the manager status, which is the only source of the manager's view of the nodes. If the
+ * manager status cannot be read, the rest is still reported.
+ */
 const haSection: SectionReader<'ha'> = {
   section: 'ha',
   read: async ({ ask }) => {
@@ -69,8 +72,8 @@ const VERSIONS = '/nodes/{node}/apt/versions'
 const PENDING = '/nodes/{node}/apt/update'
 
 /**
- * The list of updates needs Sys.Modify even to read, the kernels only Sys.Audit: those are reported where the list is not
- * permitted, since whether a node has to be rebooted is worth knowing by itself.
+ * Reads the kernel versions (Sys.Audit) and the pending updates (Sys.Modify). The kernels are reported even if the
+ * updates are forbidden, because they show whether the node needs a reboot.
  */
 const updatesSection: SectionReader<'updates'> = {
   section: 'updates',

@@ -6,42 +6,45 @@ import { type Asking, notUnderstood, type SectionOutcome, type SectionReader } f
 
 const LIST = '/cluster/tasks'
 const LOG = '/nodes/{node}/tasks/{upid}/log'
-/** A log is read in parts of so many lines, and a look reads no more parts than that: what is left waits for the next. */
+/**
+ * Logs are read in pages of this many lines. Each poll reads a limited number of pages and leaves the rest for the
+ * next.
+ */
 const LINES = 2_000
 const MAX_PARTS = 5
-/** A backup of a hundred guests writes some ten thousand lines. */
+/** A backup of a hundred guests writes about ten thousand lines. */
 const MAX_LINES = 100_000
-/** A node that cannot be asked is left alone for so long. */
+/** The logs of an unreachable node are not requested again for this long. */
 const PAUSE_MS = 300_000
-/** For whatever else went wrong a log is asked for so often. */
+/** The number of attempts to read a log after any other failure. */
 const TRIES = 3
-/** Weekly backups are remembered from one to the next. */
+/** Tasks are kept long enough to span the gap between weekly backups. */
 const KEPT_S = 9 * 86_400
 const MAX_KEPT = 500
 
 type Known = {
   task: Task
   log?: TaskLog
-  /** Of a log that is being read: what it reported so far, and how many lines that were. */
+  /** The relevant lines collected so far from a log that is being read. `read` counts all lines read. */
   lines: string[]
   read: number
   tries: number
 }
 
 /**
- * The logs of a cluster's tasks that are needed, each read once, whichever endpoint listed it. The list itself is short
- * (25 tasks a node, those that run first): what was in it once is remembered here.
+ * Reads each required task log of a cluster once, regardless of which endpoint listed the task. It also remembers older
+ * tasks, because Proxmox lists only 25 per node, with running tasks first.
  */
 export class TaskLogs {
   readonly #known = new Map<string, Known>()
   readonly #paused = new Map<string, At>()
   #busy = false
 
-  /** The list with what the logs say, and with those of before that are no longer in it. */
+  /** Returns the listed tasks with their parsed logs, plus the remembered tasks that are no longer listed. */
   async complete(listed: readonly Task[], asking: Asking): Promise<readonly Task[]> {
     const upids = new Set(listed.map(({ upid }) => upid))
     for (const task of listed) if (isKept(task)) this.#take(task)
-    // Another endpoint reads them at this moment.
+    // Only one endpoint reads the logs at a time.
     if (!this.#busy) {
       this.#busy = true
       await this.#read(asking, upids)
@@ -71,7 +74,7 @@ export class TaskLogs {
     for (const known of [...this.#known.values()].sort((a, b) => b.task.startS - a.task.startS)) {
       const { task } = known
       const paused = this.#paused.get(task.node)
-      // One that ran and is no longer listed may have ended meanwhile: then its log says how.
+      // A running task that is no longer listed may have ended, in which case its log contains the result.
       const hasEnded = task.endS !== undefined || (!listed.has(task.upid) && known.tries < TRIES)
       if (!hasEnded || known.log !== undefined || !isLogNeeded(task)) continue
       if (paused !== undefined && elapsedMs(paused, asking.now()) < PAUSE_MS) continue
@@ -83,7 +86,7 @@ export class TaskLogs {
     }
   }
 
-  /** Whether there is more of this log to be read now. */
+  /** Reads one page of a log, and reports whether the next page should be read now. */
   async #readPart(known: Known, asking: Asking): Promise<boolean> {
     const { node, upid } = known.task
     const params = { node, upid, start: known.read, limit: LINES }
@@ -111,7 +114,7 @@ export class TaskLogs {
     if (task.endS !== undefined) {
       known.log = log
     } else if (log.end === undefined) {
-      // It runs: another node has not heard of it yet.
+      // The task is still running, and was missing from the list only because another node does not know of it yet.
       known.tries += 1
     } else {
       known.log = log
@@ -127,12 +130,12 @@ export class TaskLogs {
   }
 }
 
-/** Backups, and the start of all guests when a node boots. */
+/** Reports whether a task is a backup, or the start of all guests when a node boots. */
 function isKept({ type }: Task): boolean {
   return type === 'vzdump' || type === 'startall'
 }
 
-/** A backup of one guest is reported by its task, but why it failed is not. */
+/** Reports whether a task's log is needed. For the backup of a single guest, it is needed only to explain a failure. */
 function isLogNeeded({ type, id, status }: Task): boolean {
   return type === 'startall' || (type === 'vzdump' && (id === '' || !/^(?:OK$|WARNINGS)/.test(status ?? '')))
 }
@@ -140,7 +143,7 @@ function isLogNeeded({ type, id, status }: Task): boolean {
 const AWAY: ReadonlySet<string> = new Set(['unreachable', 'timeout', 'peer-unreachable', 'aborted'])
 const PERMANENT: ReadonlySet<string> = new Set(['not-supported', 'not-found', 'forbidden'])
 
-/** `GET /cluster/tasks`, with the logs of those tasks that are about several guests. */
+/** Reads `GET /cluster/tasks`, together with the logs of tasks that cover several guests. */
 export class TasksSection implements SectionReader<'tasks'> {
   readonly section = 'tasks'
   readonly #logs: TaskLogs

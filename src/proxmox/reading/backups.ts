@@ -1,7 +1,7 @@
 import type { Backups } from '../../core/cluster/types.ts'
 import { flag, maybeNumber, maybeText, number, optional, type Row, rows } from './loose.ts'
 
-/** `GET /cluster/backup` and `GET /cluster/backup-info/not-backed-up`. */
+/** Parses `GET /cluster/backup` and `GET /cluster/backup-info/not-backed-up`. */
 export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | undefined {
   const jobRows = rows(jobs)
   const guestRows = rows(notBackedUp)
@@ -26,14 +26,14 @@ export function readBackups(jobs: unknown, notBackedUp: unknown): Backups | unde
   }
 }
 
-/** Jobs that were made before 7.1 have days and a time in place of a schedule. */
+/** Returns the schedule of a job. Jobs created before 7.1 have days and a start time instead. */
 function schedule(row: Row): string | undefined {
   const days = maybeText(row.dow)
   const time = maybeText(row.starttime)
   return maybeText(row.schedule) ?? (time === undefined ? undefined : [days, time].filter(Boolean).join(' '))
 }
 
-/** `100,101`. */
+/** Parses a list such as `100,101`. */
 function numbers(value: unknown): readonly number[] | undefined {
   return maybeText(value)
     ?.split(/[,; ]+/)

@@ -3,7 +3,7 @@ import { flag, maybeText, row } from './loose.ts'
 
 const HEALTHS = ['HEALTH_OK', 'HEALTH_WARN', 'HEALTH_ERR'] as const
 
-/** `GET /cluster/ceph/status`: what `ceph status` prints as JSON. */
+/** Parses `GET /cluster/ceph/status`, which is the JSON output of `ceph status`. */
 export function readCeph(data: unknown): Ceph | undefined {
   const health = row(row(data)?.health)
   if (health === undefined) return undefined

@@ -1,7 +1,7 @@
 import type { Certificate } from '../../core/cluster/types.ts'
 import { maybeNumber, maybeText, optional, rows } from './loose.ts'
 
-/** `GET /nodes/{node}/certificates/info`. */
+/** Parses `GET /nodes/{node}/certificates/info`. */
 export function readCertificates(data: unknown): readonly Certificate[] | undefined {
   return rows(data)?.flatMap((row) => {
     const notAfterS = maybeNumber(row.notafter)

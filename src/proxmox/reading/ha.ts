@@ -4,8 +4,8 @@ import { flag, maybeText, number, optional, type Row, row, rows, text } from './
 const ARMED = ['armed', 'standby', 'disarming', 'disarmed'] as const
 
 /**
- * `GET /cluster/ha/status/current`, with `GET /cluster/ha/status/manager_status` where it could be read: only that one
- * reports how the manager sees the nodes. Of an LRM the first has only words for people.
+ * Parses `GET /cluster/ha/status/current` and, if available, `GET /cluster/ha/status/manager_status`. Only the latter
+ * has the manager's view of the nodes, and the former describes an LRM only in display text.
  */
 export function readHa(current: unknown, manager: unknown): HaStatus | undefined {
   const items = rows(current)
@@ -33,8 +33,8 @@ export function readHa(current: unknown, manager: unknown): HaStatus | undefined
 }
 
 /**
- * `pve3 (old timestamp - dead?, watchdog standby, Fri Nov 20 18:47:26 2026)`; before pve-ha-manager 5.1.3 without the
- * watchdog. `given`: what this LRM wrote of itself.
+ * Parses an LRM status such as `pve3 (old timestamp - dead?, watchdog standby, Fri Nov 20 18:47:26 2026)`. The watchdog
+ * part is missing before pve-ha-manager 5.1.3. `given` is the status that the LRM itself wrote.
  */
 function lrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
   const words = text(item.status)
@@ -54,11 +54,13 @@ function lrm(item: Row, given: Row | undefined, isBusy: boolean): Lrm {
 }
 
 /**
- * Whether an LRM holds its watchdog, by its own state: it takes it with the agent lock, and closes it when it goes idle,
- * is disarmed, or has no service left in maintenance (PVE/HA/LRM.pm of pve-ha-manager 3.6.1 to 5.2.0). The words
- * (PVE/API2/HA/Status.pm, since 5.1.3) say `active`, `standby`, or `released` while HA is disarmed; but `standby` or
- * `released` also of one that has lost its lock and is about to be reset, and `active` of one in maintenance that has
- * let go. So they count only where the state is not known.
+ * Derives from an LRM's state whether it holds its watchdog. An LRM opens the watchdog with the agent lock, and closes
+ * it when it goes idle, is disarmed, or has no service left in maintenance (PVE/HA/LRM.pm, pve-ha-manager 3.6.1 to
+ * 5.2.0).
+ *
+ * The display text (PVE/API2/HA/Status.pm, since 5.1.3) says `active`, `standby`, or `released` while HA is disarmed.
+ * It is used only if the state is unknown, because it can mislead. It says `standby` or `released` for an LRM that has
+ * lost its lock and is about to be reset, and `active` for one in maintenance that has closed its watchdog.
  */
 function holds(agent: string, words: string, dead: boolean, isBusy: boolean): Lrm['watchdog'] {
   switch (agent) {
@@ -67,7 +69,7 @@ function holds(agent: string, words: string, dead: boolean, isBusy: boolean): Lr
       return 'standby'
     case 'lost_agent_lock':
     case 'active':
-      // One that was stopped in good order leaves this word behind, too.
+      // An LRM that was stopped cleanly also leaves this state behind.
       return dead ? 'unknown' : 'active'
     case 'maintenance':
       return isBusy ? 'active' : 'standby'
@@ -77,7 +79,7 @@ function holds(agent: string, words: string, dead: boolean, isBusy: boolean): Lr
   return given === 'active' ? 'active' : 'standby'
 }
 
-/** States in which a service is not HA's to run (count_active_services in PVE/HA/Tools.pm). */
+/** The states in which HA does not count a service as active (count_active_services in PVE/HA/Tools.pm). */
 const AT_REST = new Set(['stopped', 'freeze', 'error', 'request_start', 'ignored'])
 
 function service(item: Row): HaService[] {
@@ -93,9 +95,9 @@ function nodeStates(manager: unknown): Readonly<Record<string, string>> {
 }
 
 /**
- * `node_request` alone is a person's request (`ha-manager crm-command node-maintenance enable`; pve-ha-manager 3.6 to 5.2,
- * PVE/HA/Manager.pm). With `shutdown_policy=migrate` an LRM puts itself into maintenance on every reboot, and the manager
- * says `maintenance` of its node until it is back (PVE/HA/LRM.pm, PVE/HA/NodeStatus.pm).
+ * Returns the nodes for which an operator requested maintenance with `ha-manager crm-command node-maintenance enable`.
+ * Only `node_request` shows this (PVE/HA/Manager.pm, pve-ha-manager 3.6 to 5.2). The node state does not, because with
+ * `shutdown_policy=migrate` an LRM enters maintenance on every reboot (PVE/HA/LRM.pm, PVE/HA/NodeStatus.pm).
  */
 function maintenanceWanted(manager: unknown): readonly string[] | undefined {
   const status = row(row(manager)?.manager_status)

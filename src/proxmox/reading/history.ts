@@ -1,7 +1,7 @@
 import type { HistoryPoint } from '../../ports/cluster.ts'
 import { maybeNumber, rows } from './loose.ts'
 
-/** `GET .../rrddata`: what a point does not have is missing in it, or null. In order of time. */
+/** Parses `GET .../rrddata` into points sorted by time. Values that are missing or null are skipped. */
 export function readHistory(data: unknown): readonly HistoryPoint[] | undefined {
   const points = rows(data)?.flatMap(({ time, ...rest }) => {
     const timeS = maybeNumber(time)

@@ -5,8 +5,8 @@ import { optional, row } from './loose.ts'
 const CURSOR = /^s=[0-9a-f]+;i=[0-9a-f]+;b=([0-9a-f]+);/
 
 /**
- * `GET /nodes/{node}/journal`: `{ data: [cursor, line, ..., cursor] }`, in some versions inside another `data`. Of an
- * answer whose beginning was left out (`droppedBytes`) the lines from the first whole one on.
+ * Parses `GET /nodes/{node}/journal`, which returns `{ data: [cursor, line, ..., cursor] }`, nested in a second `data`
+ * in some versions. If the start of the response was dropped, parsing begins at the first complete line.
  */
 export function readJournal(answer: string, droppedBytes: number): JournalPart | undefined {
   const items = droppedBytes === 0 ? wholeList(answer) : endOfList(answer)
@@ -29,7 +29,7 @@ function wholeList(answer: string): readonly string[] | undefined {
   return strings(Array.isArray(data) ? data : row(data)?.data)
 }
 
-/** From the first border between two elements: `","`, whose first quote is not a quoted one of a line's own text. */
+/** Parses a truncated JSON list from its first element separator, which is a `","` whose first quote is not escaped. */
 function endOfList(answer: string): readonly string[] | undefined {
   const end = answer.lastIndexOf('"]')
   for (const border of answer.matchAll(/"\s*,\s*(?=")/g)) {
@@ -37,7 +37,7 @@ function endOfList(answer: string): readonly string[] | undefined {
     try {
       return strings(JSON.parse(`[${answer.slice(border.index + border[0].length, end + 1)}]`))
     } catch {
-      // The cut fell between a backslash and its quote.
+      // The response was cut between a backslash and its quote, so the next separator is tried.
     }
   }
   return []

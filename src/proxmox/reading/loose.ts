@@ -1,23 +1,23 @@
 import { isRecord } from '../../core/json.ts'
 /**
- * Reads what the API gives, loosely: numbers may be strings, booleans are 0, 1, "1" or true, fields come and go with the
- * versions. By hand and not by a schema: a thousand rows are read every few seconds, each field has its own idea of what
- * to do without it, and the API's own declarations do not match a third of its answers.
+ * These helpers parse API responses leniently. Numbers may be strings, booleans may be 0, 1, "1" or true, and fields
+ * vary between versions. No schema is used, because a thousand rows are parsed every few seconds, each field needs its
+ * own default, and a third of the responses do not match the API's own declarations.
  */
 export type Row = Readonly<Record<string, unknown>>
 
-/** Of an object; undefined of anything else. */
+/** Returns the value if it is an object, and undefined otherwise. */
 export function row(value: unknown): Row | undefined {
   return isRecord(value) ? value : undefined
 }
 
-/** The objects of a list; undefined where it is none. */
+/** Returns the objects in a list, or undefined if the value is not a list. */
 export function rows(value: unknown): readonly Row[] | undefined {
   if (!Array.isArray(value)) return undefined
   return value.filter(isRecord)
 }
 
-/** `undefined` where it is missing, empty or no number. */
+/** Returns undefined if the value is missing, empty or not a number. */
 export function maybeNumber(value: unknown): number | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? value : undefined
   if (typeof value !== 'string' || value.trim() === '') return undefined
@@ -25,7 +25,7 @@ export function maybeNumber(value: unknown): number | undefined {
   return Number.isFinite(number) ? number : undefined
 }
 
-/** A time or a size: none is less than nothing. */
+/** Parses a duration or a size, and returns undefined if it is negative. */
 export function maybeAmount(value: unknown): number | undefined {
   const amount = maybeNumber(value)
   return amount === undefined || amount < 0 ? undefined : amount
@@ -35,7 +35,7 @@ export function number(value: unknown): number {
   return maybeNumber(value) ?? 0
 }
 
-/** `undefined` where it is missing or empty. */
+/** Returns undefined if the value is missing or empty. */
 export function maybeText(value: unknown): string | undefined {
   if (typeof value === 'number') return String(value)
   return typeof value === 'string' && value !== '' ? value : undefined
@@ -49,12 +49,12 @@ export function flag(value: unknown): boolean {
   return value === true || value === 1 || value === '1' || value === 'true' || value === 'yes' || value === 'on'
 }
 
-/** An optional field: nothing where there is no value, so that it is missing and not undefined. */
+/** Returns an object to spread, which omits the key if the value is undefined. */
 export function optional<K extends string, V>(key: K, value: V | undefined): { readonly [P in K]?: V } {
   return (value === undefined ? {} : { [key]: value }) as { readonly [P in K]?: V }
 }
 
-/** `a=1,b=2` as Proxmox writes settings; what has no `=` goes by `first`. */
+/** Parses a Proxmox property string such as `a=1,b=2`. A value without a key is stored under `first`. */
 export function settings(value: string, first: string): Readonly<Record<string, string>> {
   const pairs = value.split(',').map((part): [string, string] => {
     const at = part.indexOf('=')

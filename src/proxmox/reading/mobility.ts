@@ -3,8 +3,8 @@ import { readGuestConfig } from './guest-config.ts'
 import { flag, type Row, row, rows, settings, text } from './loose.ts'
 
 /**
- * From a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` of qemu-server 9.2.6 and pve-container
- * 6.1.10). That of a container knows only of HA rules, and is missing in older versions.
+ * Parses a guest's configuration and `GET .../migrate` (`migrate_vm_precondition` in qemu-server 9.2.6 and
+ * pve-container 6.1.10). For a container, that precheck covers only HA rules and is missing in older versions.
  */
 export function readMobility(config: unknown, precheck: unknown): Mobility | undefined {
   const [given, check, read] = [row(config), row(precheck), readGuestConfig(config)]
@@ -13,7 +13,7 @@ export function readMobility(config: unknown, precheck: unknown): Mobility | und
   const unused = Object.entries(given).flatMap(([key, value]) => (/^unused\d+$/.test(key) ? [value] : []))
   const volumes = [...disks.map(({ volid }) => volid), ...unused]
   const storages = volumes.flatMap((volume) => /^([\w.-]+):/.exec(text(volume))?.[1] ?? [])
-  // It lists allowed nodes, too, each as `{}`.
+  // The list also contains the allowed nodes, each as `{}`.
   const refused = Object.entries(row(check.not_allowed_nodes ?? check['not-allowed-nodes']) ?? {})
   return {
     ties: [...deviceTies(check), ...disks.flatMap(diskTies), ...containerTies(given)],
@@ -38,7 +38,7 @@ export function readVolumes(
 ): readonly Volume[] {
   const volumes = new Map<string, Volume>()
   const take = (id: string, hasSnapshot: boolean, replicate: unknown) => {
-    // A pending `local:8` only asks for a new volume of that size.
+    // A pending value such as `local:8` only requests a new volume of that size.
     const [, storage, name = ''] = /^([A-Za-z][\w.-]*):(?![\d.]+$)(.+)$/.exec(id) ?? []
     if (storage === undefined) return
     const known = volumes.get(id)
@@ -70,7 +70,10 @@ function texts(value: unknown): readonly string[] {
   return Array.isArray(value) ? value.map(text) : []
 }
 
-/** A mapped device moves with a running VM only if its mapping says so (`prepare` in PVE/QemuMigrate.pm). */
+/**
+ * Lists the devices that prevent migration. A mapped device can be live-migrated only if its mapping allows it
+ * (`prepare` in PVE/QemuMigrate.pm).
+ */
 function deviceTies(check: Row): readonly string[] {
   const info = row(check['mapped-resource-info']) ?? {}
   const mapped = texts(check['mapped-resources']).filter((key) => !flag(row(info[key])?.['live-migration']))
@@ -83,7 +86,10 @@ function diskTies(disk: Row): readonly string[] {
   return volume.startsWith('/') ? [`host disk ${volume}`] : []
 }
 
-/** Proxmox refuses bind mounts (PVE/LXC/Migrate.pm). It does not check devices: the container moves, and fails to start. */
+/**
+ * Lists what ties a container to its node. Proxmox refuses to migrate bind mounts (PVE/LXC/Migrate.pm). It does not
+ * check devices, so such a container migrates and then fails to start.
+ */
 function containerTies(config: Row): readonly string[] {
   const hasRawMount = Array.isArray(config.lxc) && config.lxc.some((entry) => isHostMount(texts(entry)))
   const ties = Object.entries(config).flatMap(([key, value]) => {
@@ -102,7 +108,10 @@ function isOnEveryNode(path: string): boolean {
   return /^\/dev\/(?:net|fuse)\b/.test(path)
 }
 
-/** A node affinity also blocks nodes of lower priority, which HA does use in maintenance: `readConfinement` judges it. */
+/**
+ * Lists why a node cannot take a guest. Node affinity is evaluated separately, because the precheck also blocks
+ * lower-priority nodes that HA does use during maintenance.
+ */
 function refusals(why: Row): readonly string[] {
   const apart = (rows(why['blocking-ha-resources']) ?? []).filter(({ cause }) => cause !== 'node-affinity')
   return [
@@ -112,19 +121,25 @@ function refusals(why: Row): readonly string[] {
   ]
 }
 
-/** From `GET /cluster/ha/rules` (PVE/API2/HA/Rules.pm of pve-ha-manager 5.2.0). HA ignores a rule that has errors. */
+/**
+ * Returns the nodes to which a strict rule in `GET /cluster/ha/rules` restricts a service (PVE/API2/HA/Rules.pm,
+ * pve-ha-manager 5.2.0). HA ignores a rule that has errors.
+ */
 export function readConfinement(sid: string, rules: unknown): readonly string[] | undefined {
   const inForce = (rows(rules) ?? []).filter(({ disable, errors }) => !flag(disable) && errors === undefined)
   return nodesOf(inForce.find(({ strict, resources }) => flag(strict) && text(resources).split(',').includes(sid)))
 }
 
-/** The same before Proxmox VE 9, from `GET /cluster/ha/resources` and `/cluster/ha/groups`. */
+/**
+ * Returns the nodes of a service's restricted HA group before Proxmox VE 9, from `GET /cluster/ha/resources` and
+ * `/cluster/ha/groups`.
+ */
 export function readGroupConfinement(sid: string, resources: unknown, groups: unknown): readonly string[] | undefined {
   const name = rows(resources)?.find((resource) => resource.sid === sid)?.group
   return nodesOf(rows(groups)?.find(({ group, restricted }) => group === name && flag(restricted)))
 }
 
-/** `pve1:2,pve2`, with priorities. */
+/** Parses a node list such as `pve1:2,pve2`, and drops the priorities. */
 function nodesOf(rule: Row | undefined): readonly string[] | undefined {
   return rule && text(rule.nodes).replace(/:\d+/g, '').split(',')
 }

@@ -1,7 +1,9 @@
 import type { NodeStatus } from '../../core/cluster/types.ts'
 import { maybeText, number, row, text } from './loose.ts'
 
-/** `GET /nodes/{node}/status`: load averages are strings; the short name of the kernel is reported from 8.0. */
+/**
+ * Parses `GET /nodes/{node}/status`. Load averages are strings, and the kernel release is a separate field since 8.0.
+ */
 export function readNode(data: unknown): NodeStatus | undefined {
   const given = row(data)
   if (given === undefined || given.uptime === undefined) return undefined
@@ -22,7 +24,7 @@ export function readNode(data: unknown): NodeStatus | undefined {
   }
 }
 
-/** `Linux 5.15.102-1-pve #1 SMP PVE 5.15.102-1 (...)`. */
+/** Extracts the release from a string such as `Linux 5.15.102-1-pve #1 SMP PVE 5.15.102-1 (...)`. */
 function kernelOf(words: string): string {
   return /^Linux (\S+)/.exec(words)?.[1] ?? words
 }

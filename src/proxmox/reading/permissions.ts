@@ -1,8 +1,8 @@
 import { flag, row } from './loose.ts'
 
 /**
- * `GET /access/permissions`: path to privileges; a value of 0 or 1 says whether it is inherited further, not whether it
- * is had.
+ * Parses `GET /access/permissions`. Every listed privilege is granted, and its value of 0 or 1 only says whether it
+ * propagates.
  */
 export function readPermissions(data: unknown): Readonly<Record<string, readonly string[]>> | undefined {
   const given = row(data)

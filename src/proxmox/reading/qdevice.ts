@@ -1,10 +1,13 @@
 import type { QDevice } from '../../core/state/features/update-observation.ts'
 import { maybeText, optional, row } from './loose.ts'
 
-/** `GET /cluster/config/qdevice`: what `corosync-qdevice-tool -s` prints, by its headings. `{}` where there is none. */
+/**
+ * Parses `GET /cluster/config/qdevice`, which has the fields of `corosync-qdevice-tool -s`, or is `{}` without a
+ * QDevice.
+ */
 export function readQDevice(data: unknown): QDevice | undefined {
   const given = row(data)
-  // Perl's empty list and empty hash look alike to whoever forgets a bracket.
+  // An empty list is accepted too, because Perl code easily returns one in place of an empty hash.
   if (given === undefined) return Array.isArray(data) && data.length === 0 ? NONE : undefined
   if (Object.keys(given).length === 0) return NONE
   const state = maybeText(given.State)

@@ -2,8 +2,8 @@ import type { Replication } from '../../core/cluster/types.ts'
 import { flag, maybeText, number, optional, type Row, rows, text } from './loose.ts'
 
 /**
- * `GET /nodes/{node}/replication`: the jobs whose source is the node. Times are 0 where there was none yet. Disabled jobs
- * are among them, with what was last known of their runs (pve-manager, PVE/API2/Replication.pm, 7.4 to 9.2).
+ * Parses `GET /nodes/{node}/replication`, which lists the jobs whose source is that node. Times are 0 before the first
+ * run. Disabled jobs are included with their last results (PVE/API2/Replication.pm, pve-manager 7.4 to 9.2).
  */
 export function readReplication(data: unknown): readonly Replication[] | undefined {
   return rows(data)?.flatMap((row) => {
@@ -28,7 +28,10 @@ export function readReplication(data: unknown): readonly Replication[] | undefin
   })
 }
 
-/** `remove_job` is `local` or `full`: the job goes once its copies are removed. */
+/**
+ * Returns why a job does not run. If `remove_job` is set (`local` or `full`), the job is deleted once its copies are
+ * removed.
+ */
 function idle(row: Row): Replication['idle'] {
   if (maybeText(row.remove_job) !== undefined) return 'being removed'
   return flag(row.disable) ? 'disabled' : undefined

@@ -2,8 +2,8 @@ import type { GuestRow, NodeRow, Resources, StorageRow } from '../../core/cluste
 import { flag, maybeNumber, maybeText, number, optional, type Row, rows, text } from './loose.ts'
 
 /**
- * `GET /cluster/resources`. Rows of nodes that the answering one cannot reach are stale, and not marked: they look as
- * they did when it last heard of them.
+ * Parses `GET /cluster/resources`. Rows for nodes that the responding node cannot reach keep their last values and are
+ * not marked as stale.
  */
 export function readResources(data: unknown): Resources | undefined {
   const all = rows(data)
@@ -82,7 +82,7 @@ function storage(row: Row): StorageRow {
   }
 }
 
-/** Written with semicolons; commas and spaces are taken by Proxmox, too. */
+/** Splits a tag list. Proxmox writes semicolons, but also accepts commas and spaces. */
 function tags(value: unknown): readonly string[] {
   return text(value)
     .split(/[;,\s]+/)

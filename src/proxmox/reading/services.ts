@@ -1,7 +1,7 @@
 import type { ServiceState } from '../../core/cluster/types.ts'
 import { maybeText, rows, text } from './loose.ts'
 
-/** `GET /nodes/{node}/services`. watchdog-mux is not among them. */
+/** Parses `GET /nodes/{node}/services`, which does not include watchdog-mux. */
 export function readServices(data: unknown): readonly ServiceState[] | undefined {
   return rows(data)?.flatMap((row) => {
     const name = maybeText(row.name) ?? maybeText(row.service)

@@ -1,7 +1,7 @@
 import type { ClusterStatus, Member } from '../../core/cluster/types.ts'
 import { flag, maybeNumber, maybeText, number, optional, rows, text } from './loose.ts'
 
-/** `GET /cluster/status`. A node that is in no cluster has no row for it, and is quorate by itself. */
+/** Parses `GET /cluster/status`. A standalone node returns no cluster row and counts as quorate. */
 export function readClusterStatus(data: unknown): ClusterStatus | undefined {
   const all = rows(data)
   if (all === undefined) return undefined

@@ -1,7 +1,7 @@
 import type { StorageStatus } from '../../core/cluster/types.ts'
 import { flag, maybeText, number, rows, text } from './loose.ts'
 
-/** `GET /nodes/{node}/storage`. */
+/** Parses `GET /nodes/{node}/storage`. */
 export function readStorage(data: unknown): readonly StorageStatus[] | undefined {
   return rows(data)?.flatMap((row) => {
     const storage = maybeText(row.storage)

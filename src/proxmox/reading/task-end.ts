@@ -1,7 +1,7 @@
 import type { TaskEnd } from '../../ports/cluster.ts'
 import { maybeText, row } from './loose.ts'
 
-/** `GET /nodes/{node}/tasks/{upid}/status`; `running` while it runs. Warnings are no failure. */
+/** Parses `GET /nodes/{node}/tasks/{upid}/status`. A task that ends with warnings counts as successful. */
 export function readTaskEnd(upid: string, data: unknown): TaskEnd | 'running' | undefined {
   const given = row(data)
   if (given?.status === 'running') return 'running'

@@ -1,12 +1,14 @@
 import type { TaskLog } from '../../core/cluster/types.ts'
 import { optional, rows, text } from './loose.ts'
 
-/** `GET /nodes/{node}/tasks/{upid}/log`: the text of each line. */
+/** Parses `GET /nodes/{node}/tasks/{upid}/log` into lines of text. */
 export function readLogLines(data: unknown): readonly string[] | undefined {
   return rows(data)?.map(({ t }) => text(t))
 }
 
-/** Lines about guests or about the end: a backup also writes one for each percent. */
+/**
+ * Matches the lines about guests or the task result, and skips the progress line that a backup writes for each percent.
+ */
 const RELEVANT =
   /^(?:INFO: (?:(?:Starting|Finished) Backup of VM \d|starting new backup job|skip external VMs)|ERROR: |TASK |Starting (?:VM|CT) \d)/
 
@@ -17,11 +19,12 @@ export function isRelevant(line: string): boolean {
 type Outcomes = Record<string, TaskLog['guests'][string]>
 
 /**
- * What a log reports of guests. A backup job (pve-manager, PVE/VZDump.pm, the same from 7.4 to 9.2) begins with its
- * command, then has `INFO: Starting Backup of VM 100 (qemu)` and `INFO: Finished Backup of VM 100 (00:00:20)` or
- * `ERROR: Backup of VM 100 failed - ...` for each guest, the last one without a start where it cannot even begin. The
- * start of a node's guests (PVE/API2/Nodes.pm, startall) has `Starting VM 100`, `Starting CT 101`, and `Starting VM 100
- * failed: ...` later.
+ * Extracts the result for each guest from a task log.
+ *
+ * A backup job (PVE/VZDump.pm, pve-manager 7.4 to 9.2) logs its command, then for each guest `INFO: Starting Backup of
+ * VM 100 (qemu)` and either `INFO: Finished Backup of VM 100 (00:00:20)` or `ERROR: Backup of VM 100 failed - ...`. The
+ * error may appear without a start line. The startall task (PVE/API2/Nodes.pm) logs `Starting VM 100` or `Starting CT
+ * 101`, and possibly `Starting VM 100 failed: ...` later.
  */
 export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
   const guests: Outcomes = {}
@@ -42,13 +45,16 @@ export function readTaskLog(lines: readonly string[], whole: boolean): TaskLog {
     const [, booted, trouble] = /^Starting (?:VM|CT) (\d+)(?: failed: (.*))?$/.exec(line) ?? []
     if (booted !== undefined) guests[booted] = trouble === undefined ? { ok: true } : { ok: false, why: trouble }
   }
-  // The log ends in the middle of it: the node lost its power, or somebody killed the job.
+  // A backup that started but never finished has failed, because the node lost power or the job was killed.
   if (whole) for (const vmid of begun) guests[vmid] ??= { ok: false }
   const unreached = named?.filter((vmid) => guests[vmid] === undefined && !elsewhere.includes(vmid))
   return { whole, guests, ...optional('unreached', whole ? unreached : undefined), ...optional('end', endOf(lines)) }
 }
 
-/** As in the list of tasks: the last line of its log, if that is one (pve-common, PVE/Tools.pm, upid_read_status). */
+/**
+ * Returns the task status from the last log line, in the format of the task list (upid_read_status in PVE/Tools.pm,
+ * pve-common).
+ */
 function endOf(lines: readonly string[]): string | undefined {
   const [, word, rest = ''] = /^TASK (OK|ERROR|WARNINGS)(?:: (.*))?$/.exec(lines.at(-1) ?? '') ?? []
   if (word === undefined) return undefined
@@ -57,7 +63,7 @@ function endOf(lines: readonly string[]): string | undefined {
 
 const COMPLAINT =
   /^\[[\w.-]+\] |^(?:kvm|qemu[\w-]*):|error|fail|can't|cannot|could not|unable|denied|refused|no space|no such/i
-/** Migrations that succeed log these, too. */
+/** Successful migrations also log these lines. */
 const HARMLESS =
   /^(?:checking\/canceling old backup job|conntrack state migration|TASK |no content$|unable to open file)/
 const LINES_BEFORE_ERROR = 8
@@ -65,9 +71,9 @@ const MAX_QUOTED_LINES = 3
 const MAX_QUOTED_LENGTH = 240
 
 /**
- * Returns the lines of a failed task's log that say why it failed, or undefined if they add nothing to its status.
- * The cause stands in the first `ERROR:` line or just before it; later ones are about cleaning up (PVE/AbstractMigrate.pm).
- * Tasks that write no such line end with the output of the program that failed.
+ * Returns the lines of a failed task's log that explain the failure, or undefined if they add nothing to its status.
+ * The cause is in the first `ERROR:` line or just before it, and later errors come from the cleanup
+ * (PVE/AbstractMigrate.pm). Tasks that write no such line end with the output of the program that failed.
  */
 export function readFailure(log: readonly string[], status: string): string | undefined {
   const lines = log

@@ -1,7 +1,7 @@
 import type { Task } from '../../core/cluster/types.ts'
 import { maybeNumber, maybeText, number, optional, rows, text } from './loose.ts'
 
-/** `GET /cluster/tasks`: what each node reported of its newest tasks, those that run included. */
+/** Parses `GET /cluster/tasks`, which lists the most recent tasks of each node, including running ones. */
 export function readTasks(data: unknown): readonly Task[] | undefined {
   return rows(data)?.flatMap((row) => {
     const upid = maybeText(row.upid)
@@ -16,7 +16,7 @@ export function readTasks(data: unknown): readonly Task[] | undefined {
       user: text(row.user),
       startS: number(row.starttime),
       ...optional('endS', endS),
-      // A running one has none, or `RUNNING`.
+      // A running task has either no status or the status `RUNNING`.
       ...optional('status', endS === undefined && /^running$/i.test(status ?? '') ? undefined : status),
     }
     return [task]

@@ -1,7 +1,7 @@
 import type { Updates } from '../../core/cluster/types.ts'
 import { maybeText, optional, type Row, rows, text } from './loose.ts'
 
-/** `GET /nodes/{node}/apt/update`. */
+/** Parses `GET /nodes/{node}/apt/update`. */
 export function readPending(data: unknown): Updates['pending'] | undefined {
   return rows(data)?.flatMap((row) => {
     const name = maybeText(row.Package)
@@ -12,8 +12,8 @@ export function readPending(data: unknown): Updates['pending'] | undefined {
 }
 
 /**
- * `GET /nodes/{node}/apt/versions`: the kernel that runs is reported beside `proxmox-ve`, or whatever else is its
- * package.
+ * Parses `GET /nodes/{node}/apt/versions`. The running kernel is reported in the row of one package, usually
+ * `proxmox-ve`.
  */
 export function readKernels(data: unknown): Pick<Updates, 'runningKernel' | 'newestKernel'> | undefined {
   const packages = rows(data)
@@ -23,7 +23,10 @@ export function readKernels(data: unknown): Pick<Updates, 'runningKernel' | 'new
   return { ...optional('runningKernel', running), ...optional('newestKernel', newest) }
 }
 
-/** `proxmox-kernel-6.8.12-4-pve-signed`, `pve-kernel-5.15.102-1-pve`: not the packages that only draw these in. */
+/**
+ * Returns the release of an installed kernel such as `proxmox-kernel-6.8.12-4-pve-signed` or
+ * `pve-kernel-5.15.102-1-pve`, and ignores metapackages.
+ */
 function kernelOf(row: Row): string[] {
   if (row.CurrentState !== 'Installed') return []
   const [, release] = /^(?:proxmox|pve)-kernel-(\d+(?:\.\d+)+-\d+-pve)(?:-signed)?$/.exec(text(row.Package)) ?? []

@@ -1,7 +1,7 @@
 import type { ApiVersion } from '../../core/cluster/types.ts'
 import { maybeText, row, text } from './loose.ts'
 
-/** `GET /version`: `9.2.11` of release `9.2`; older ones `7.4-17` of `7.4`. */
+/** Parses `GET /version`. The version looks like `9.2.11` for release `9.2`, or like `7.4-17` for release `7.4`. */
 export function readVersion(data: unknown): ApiVersion | undefined {
   const given = row(data)
   const version = maybeText(given?.version)

@@ -1,7 +1,7 @@
 import { deviceOf, type VmSample, type WatchdogSettings } from '../../core/state/features/guests.ts'
 import { maybeNumber, maybeText, number, row, rows, text } from './loose.ts'
 
-/** `GET .../status/current`, or a row of `GET /nodes/{node}/qemu?full=1` (`vmstatus` in PVE/QemuServer.pm). */
+/** Parses `GET .../status/current`, or a row of `GET /nodes/{node}/qemu?full=1` (`vmstatus` in PVE/QemuServer.pm). */
 export function readVmSample(node: string, data: unknown): VmSample | undefined {
   const given = row(data)
   const vmid = maybeNumber(given?.vmid)
@@ -11,7 +11,7 @@ export function readVmSample(node: string, data: unknown): VmSample | undefined 
   const faults = maybeNumber(row(given.ballooninfo)?.minor_page_faults)
   return {
     vmid,
-    // If QEMU's monitor times out, Proxmox still says `running`, but lacks what it asks the monitor for.
+    // If QEMU's monitor times out, Proxmox still reports `running` but omits the fields that come from the monitor.
     state: state === 'running' && given['running-qemu'] === undefined ? 'unresponsive' : state,
     process: pid === undefined ? undefined : `${node}/${pid}`,
     uptimeS: number(given.uptime),
@@ -21,7 +21,10 @@ export function readVmSample(node: string, data: unknown): VmSample | undefined 
   }
 }
 
-/** `GET .../pending`: a row for each key, with its `value` in effect and a `pending` one or `delete`. */
+/**
+ * Parses `GET .../pending`, which has one row per key with the current `value` and an optional `pending` or `delete`
+ * field.
+ */
 export function readWatchdogSettings(data: unknown): WatchdogSettings | undefined {
   const all = rows(data)
   if (all === undefined) return undefined

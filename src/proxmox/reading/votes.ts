@@ -1,7 +1,7 @@
 import type { NodeVotes } from '../../core/cluster/types.ts'
 import { maybeNumber, maybeText, number, rows } from './loose.ts'
 
-/** `GET /cluster/config/nodes`: the nodes of corosync.conf, numbers as strings. */
+/** Parses `GET /cluster/config/nodes`, which lists the nodes of corosync.conf with numbers as strings. */
 export function readVotes(data: unknown): readonly NodeVotes[] | undefined {
   return rows(data)?.flatMap((row) => {
     const node = maybeText(row.name) ?? maybeText(row.node)

@@ -6,7 +6,9 @@ import type { Asked, Script } from './pve-server.ts'
 
 export type FakeEndpoint = Endpoint & { script: Script; readonly asked: Asked[]; closed: boolean }
 
-/** An endpoint without sockets, in virtual time: it answers at once, or after its deadline where the script hangs. */
+/**
+ * Creates an endpoint that uses virtual time and no sockets. It responds immediately, or times out if the script hangs.
+ */
 export function fakeEndpoint(name: string, clock: Clock, script: Script, timeoutMs = 10_000): FakeEndpoint {
   const closing = new AbortController()
   const fake = {

@@ -4,8 +4,8 @@ import { recorded, recordedText } from './recorded.ts'
 type Row = Record<string, unknown>
 
 /**
- * Answers as the node of this name of the recorded cluster (lab: pve1, pve2, pve3) would; what was recorded at pve1 is
- * reported by the others in their name.
+ * Returns a script that responds like the given node (pve1, pve2 or pve3) of the recorded cluster. All nodes reuse the
+ * responses recorded on pve1.
  */
 export function pveNode(node: string, changes: (asked: Asked) => Answer | undefined = () => undefined) {
   return (asked: Asked): Answer | undefined => changes(asked) ?? plain(node, asked)
@@ -36,7 +36,7 @@ function plain(node: string, { method, path }: Asked): Answer | undefined {
   }
 }
 
-/** The recorded status from the point of view of `node`, with what differs of the cluster itself. */
+/** Returns the recorded cluster status as `node` sees it, with the given changes applied. */
 export function statusOf(node: string, cluster: Row = {}, offline: readonly string[] = []): readonly Row[] {
   return (recorded('healthy/cluster_status') as Row[]).map((row) => {
     if (row.type === 'cluster') return { ...row, ...cluster }

@@ -6,11 +6,11 @@ import { violations } from './schema.ts'
 
 export type Asked = {
   readonly method: string
-  /** Without `/api2/json`, still encoded. */
+  /** The percent-encoded path without `/api2/json`. */
   readonly path: string
   readonly params: Readonly<Record<string, string>>
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
-  /** Which of the connections it came on. */
+  /** The number of the connection on which the request arrived. */
   readonly connection: number
 }
 
@@ -19,21 +19,21 @@ export type Answer = {
   readonly reason?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly data?: unknown
-  /** In place of `{ data }`. */
+  /** A raw body to send instead of `{ data }`. */
   readonly body?: string
   readonly gzip?: boolean
-  /** Ends the connection after so many bytes of the body. */
+  /** Closes the connection after this many bytes of the body. */
   readonly cutAt?: number
-  /** Answers only when this is done. */
+  /** Delays the response until this promise resolves. */
   readonly after?: Promise<unknown>
-  /** Closes the connection without a word. */
+  /** Closes the connection without responding. */
   readonly hangUp?: boolean
 }
 
-/** `undefined`: as pveproxy answers what it does not know. */
+/** Returns the response to a request, or undefined to respond as pveproxy does to an unknown call. */
 export type Script = (asked: Asked) => Answer | undefined
 
-/** A server that answers by script, and notes where a request is not as the schema of the API wants it. */
+/** A scripted Proxmox API server that records every request that violates the API schema. */
 export class PveServer {
   readonly asked: Asked[] = []
   readonly violations: string[] = []
@@ -66,7 +66,7 @@ export class PveServer {
     return `https://127.0.0.1:${(this.#server.address() as AddressInfo).port}`
   }
 
-  /** Requests whose path is this one. */
+  /** Returns the requests that were made for a path. */
   askedFor(path: string): readonly Asked[] {
     return this.asked.filter((each) => each.path === path)
   }
@@ -75,7 +75,7 @@ export class PveServer {
     return new Promise((resolve) => this.#server.listen(port, '127.0.0.1', () => resolve(this)))
   }
 
-  /** Ends every connection, as a node that dies does. */
+  /** Closes every connection, as happens when a node dies. */
   dropConnections(): void {
     for (const socket of this.#open) socket.destroy()
   }

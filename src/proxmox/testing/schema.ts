@@ -21,7 +21,9 @@ const FORMATS: Readonly<Record<string, RegExp>> = {
   'pve-storage-id': /^[A-Za-z][A-Za-z0-9\-_.]*[A-Za-z0-9]$/,
 }
 
-/** What the schema of Proxmox VE 9.2 has against a request; `path` is without `/api2/json`, `params` decoded. */
+/**
+ * Validates a request against the API schema of Proxmox VE 9.2. `path` excludes `/api2/json`, and `params` are decoded.
+ */
 export function violations(method: string, path: string, params: Readonly<Record<string, string>>): string[] {
   const found = template(path)
   const properties = found === undefined ? undefined : schema[found.path]?.[method]?.parameters
@@ -64,7 +66,7 @@ function complaints(property: Property, value: string): string[] {
   if (maximum !== undefined && Number(value) > maximum) wrong.push(`is above ${maximum}`)
   if (maxLength !== undefined && value.length > maxLength) wrong.push(`is longer than ${maxLength}`)
   if (property.enum !== undefined && !property.enum.includes(value)) wrong.push('is none of the choices')
-  // Perl writes its flags before a group.
+  // Perl patterns have flags at the start of a group, which JavaScript does not accept.
   if (pattern !== undefined && !new RegExp(`^(?:${pattern.replaceAll('(?^:', '(?:')})$`).test(value)) {
     wrong.push('does not match the pattern')
   }

@@ -29,12 +29,12 @@ function contents(): File[] {
   ]
 }
 
-/** The MD5 sum of each file that the package installs, by its path on the node. */
+/** Returns the MD5 sum of each file that the package installs, keyed by its path on the node. */
 export function packageSums(): ReadonlyMap<string, string> {
   return new Map(contents().map(({ path, text }) => [path, md5(text)]))
 }
 
-/** The package in the format of deb(5). Written here, since the watchdog also runs where there is no dpkg-deb. */
+/** Builds the package in deb(5) format without dpkg-deb, which may not be installed where the watchdog runs. */
 export function buildNodeDeb(version: string, date: Date, maintainer = MAINTAINER): Buffer {
   const files = contents()
   const timeS = Math.floor(date.getTime() / 1000)
@@ -58,7 +58,7 @@ function arMember(name: string, body: Buffer, timeS: number): Buffer {
   return Buffer.concat([Buffer.from(header), body, Buffer.alloc(body.length % 2, '\n')])
 }
 
-/** dpkg creates no directory that the archive does not list. */
+/** Builds a tar archive that lists all parent directories, because dpkg does not create unlisted ones. */
 function tar(files: readonly File[], timeS: number): Buffer {
   const parents = (path: string): string[] =>
     path === '/' ? [] : [...parents(dirname(path)), join(dirname(path), '/')]
@@ -66,7 +66,7 @@ function tar(files: readonly File[], timeS: number): Buffer {
   return Buffer.concat([...[...folders, ...files].map((file) => tarEntry(file, timeS)), Buffer.alloc(2 * TAR_BLOCK)])
 }
 
-/** A ustar entry that belongs to root. */
+/** Builds a ustar entry that is owned by root. */
 function tarEntry({ path, text }: File, timeS: number): Buffer {
   if (path.length >= 100) throw new RangeError(`${path} is too long for a tar header`)
   const body = Buffer.from(text)

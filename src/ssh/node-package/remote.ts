@@ -7,18 +7,18 @@ import { md5, PACKAGE } from './deb.ts'
 
 export const SETTINGS_FILE = `/etc/default/${PACKAGE}`
 
-/** What a node has of the package. */
+/** The state of the package on a node. */
 export type Installed = {
-  /** In dpkg's words: `installed`, `not-installed`, `config-files`, `half-configured`, ... */
+  /** The dpkg state, such as `installed`, `not-installed`, `config-files` or `half-configured`. */
   readonly state: string
   readonly version?: string
   /** The major version of Proxmox VE. */
   readonly pve?: number
-  /** Our address as the node sees it. */
+  /** The watchdog's address as the node sees it. */
   readonly client: string
-  /** MD5 by path. */
+  /** The MD5 sums of the installed files, keyed by path. */
   readonly sums: ReadonlyMap<string, string>
-  /** Empty where there is no such file. */
+  /** The content of the settings file, which is empty if the file does not exist. */
   readonly settings: Buffer
 }
 
@@ -27,7 +27,7 @@ export type PartStatus = { readonly level: 'ok' | 'off' | 'warning'; readonly pa
 type Lines = Result<{ lines: readonly string[] }, ShellFailure>
 
 const LOOK_MS = 120_000
-/** Pinning rebuilds the initramfs of every kernel. */
+/** The timeout is long because pinning interface names rebuilds the initramfs of every kernel. */
 const CHANGE_MS = 900_000
 const BEGIN = `begin ${PACKAGE}`
 const END = `end ${PACKAGE}`
@@ -51,7 +51,7 @@ step() {
 
 const DPKG_PROGRESS = /^(?:Selecting|\(Reading|Preparing|Unpacking|Setting up|Removing|Purging|Processing) /
 
-/** The package on one node, over SSH. */
+/** Manages the package on one node over SSH. */
 export class RemotePackage {
   readonly #ssh: SshSettings
   readonly #node: string
@@ -87,7 +87,10 @@ export class RemotePackage {
     return { ok: true, parts }
   }
 
-  /** Writes and applies `settings`, with `deb` installed first if it is given. `seen`: what the diff was made from. */
+  /**
+   * Installs `deb` if it is given, then writes and applies `settings`. `seen` is the state from which the diff was
+   * computed.
+   */
   write(seen: Installed, settings: string, deb?: Buffer): Promise<Lines> {
     const unchanged = `[ "$(cat ${SETTINGS_FILE} 2>/dev/null | md5sum)" = '${md5(seen.settings)}  -' ] ||
   refuse '${SETTINGS_FILE} has changed since the diff was shown; run the command again'`
@@ -96,7 +99,7 @@ export class RemotePackage {
     return this.#change([
       unchanged,
       `echo ${deb.toString('base64')} | base64 -d >"$work/${PACKAGE}.deb"`,
-      // The settings go in between, so the package never runs with others.
+      // The settings are written between unpacking and configuring, so that the package never runs with other settings.
       `step dpkg --unpack "$work/${PACKAGE}.deb"`,
       store,
       `step dpkg --configure ${PACKAGE}`,
@@ -112,7 +115,7 @@ export class RemotePackage {
     return ran.ok ? { ok: true, lines: ran.lines.filter((line) => !DPKG_PROGRESS.test(line)) } : ran
   }
 
-  /** In braces, so the shell runs none of it unless all of it has arrived. */
+  /** Runs a script on the node. It is wrapped in braces so that the shell runs nothing unless all of it has arrived. */
   async #run(body: string, timeoutMs: number): Promise<Lines> {
     const script = `{
 set -e

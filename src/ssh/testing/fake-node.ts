@@ -12,8 +12,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
 /**
- * A node in a folder: a program in place of ssh that runs the real script, by the real shell, over the folder in place
- * of /run, /sys, /proc and /dev. systemctl and modprobe write down what they are asked.
+ * Simulates a node in a directory. A fake ssh runs the real script in a real shell, with /run, /sys, /proc and /dev
+ * redirected to that directory. Fake versions of systemctl and modprobe record their arguments.
  */
 export class FakeNode {
   readonly root = mkdtempSync(join(tmpdir(), 'fake-node-'))
@@ -65,7 +65,7 @@ export class FakeNode {
     writeFileSync(join(this.root, path), text)
   }
 
-  /** As a fresh Proxmox node is: watchdog-mux holds softdog, and no client is there. */
+  /** Sets up the state of a newly installed Proxmox node, on which watchdog-mux holds softdog and has no clients. */
   fresh(pid = 77): this {
     this.put('mux-pid', `${pid}\n`)
     this.put(`proc/${pid}/comm`, 'watchdog-mux\n')
@@ -88,7 +88,7 @@ export class FakeNode {
     else rmSync(join(this.root, 'run/watchdog-mux.active'), { recursive: true, force: true })
   }
 
-  /** What systemctl and modprobe were asked to change. */
+  /** The systemctl and modprobe commands that would have changed the node. */
   get commands(): readonly string[] {
     const file = join(this.root, 'commands')
     return existsSync(file) ? readFileSync(file, 'utf8').trimEnd().split('\n') : []

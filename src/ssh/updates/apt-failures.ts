@@ -1,6 +1,6 @@
 import { firstFew, type Report } from './report.ts'
 
-/** Why apt failed on `node` and what to do about it, from its messages (apt 2.6, dpkg 1.21, LC_ALL=C). */
+/** Explains why apt failed on `node` and how to fix it, based on its output (apt 2.6, dpkg 1.21, LC_ALL=C). */
 export function explainApt(node: string, lines: readonly string[]): string {
   const log = lines.join('\n').replaceAll(/(?<=:\/\/)[^/\s]*@/g, '')
   const find = (pattern: RegExp) => pattern.exec(log)?.[1]
@@ -29,7 +29,7 @@ export function explainApt(node: string, lines: readonly string[]): string {
   return `apt-get failed on ${node}: ${error}. Run 'apt-get update && apt-get -s dist-upgrade' there for details.`
 }
 
-/** Why the simulated upgrade must not run unattended, if so. */
+/** Explains why the simulated upgrade must not run unattended, or returns undefined if it is safe. */
 export function explainHazard(node: string, report: Report): string | undefined {
   const hazards = report.rows('hazard')
   if (hazards.length === 0) return undefined

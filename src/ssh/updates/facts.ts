@@ -11,7 +11,7 @@ const STAGES = new Map([
   ['install', 'Installing packages'],
 ])
 
-/** Reads the answer of `inspect`. Undefined where it is incomplete. */
+/** Parses the output of `inspect`. Returns undefined if it is incomplete. */
 export function readFacts(node: string, report: Report): HostFacts | undefined {
   const [bootId, runningKernel, nextKernel] = ['boot-id', 'running', 'next'].map((key) => report.one(key))
   if (!bootId || !runningKernel || !nextKernel) return undefined
@@ -41,7 +41,7 @@ function servicesDown(report: Report): string[] {
   if (!report.has('unit')) return ['systemd']
   return [
     ...['pve-cluster', 'pvedaemon', 'pveproxy', 'pvestatd'],
-    // These are enabled everywhere, but do not run on a single node, or with its watchdog disarmed.
+    // These services are always enabled, but do not run on a standalone node or while the watchdog is disarmed.
     ...(report.all('exists').includes('/etc/corosync/corosync.conf') ? ['corosync'] : []),
     ...(unitOf(report, 'watchdog-mux').masked ? [] : ['pve-ha-lrm', 'pve-ha-crm']),
   ].filter((name) => unitOf(report, name).enabled && !unitOf(report, name).active)

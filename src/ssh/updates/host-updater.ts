@@ -14,7 +14,7 @@ import { readPending } from './pending.ts'
 import { Report } from './report.ts'
 
 export type UpdaterParts = {
-  /** Of OpenSSH: a path, or a name in the PATH. */
+  /** The OpenSSH client, given as a path or as a name in PATH. */
   readonly program?: string
   readonly timeoutMs?: number
   readonly refreshMs?: number
@@ -25,10 +25,16 @@ const INSPECT_MS = 55_000
 const CHECK_MS = 295_000
 const ACT_MS = 175_000
 const MAX_OUTPUT_BYTES = 1024 * 1024
-/** Units, kernels and nodes become parts of paths and arguments: none may be an option or hold a slash. */
+/**
+ * Names of units, kernels and nodes are used in paths and arguments, so they must not look like options or contain
+ * slashes.
+ */
 const NAME = /^[A-Za-z0-9][\w.+~-]{0,199}$/
 
-/** All functions of host-scripts/. Read now: an update of the watchdog's own host may replace the files. */
+/**
+ * The shell functions in host-scripts/. They are read at load time, because updating the watchdog's own host may
+ * replace the files.
+ */
 export const HOST_FUNCTIONS = ['prelude', 'apt', 'upgrade', 'boot', 'inspect']
   .map((name) => readFileSync(join(import.meta.dirname, 'host-scripts', `${name}.sh`), 'utf8'))
   .concat(nodeFile('lib/next-kernel.sh'))
@@ -74,7 +80,7 @@ export function createHostUpdater(cluster: string, settings: SshSettings, parts:
 
 function command(action: HostAction): readonly string[] {
   switch (action.do) {
-    // pve-ha-manager 5.2.0, PVE/CLI/ha_manager.pm: this only queues a command for the manager.
+    // This only queues a command for the HA manager (PVE/CLI/ha_manager.pm, pve-ha-manager 5.2.0).
     case 'maintenance':
       return [
         'must',
@@ -98,7 +104,10 @@ function command(action: HostAction): readonly string[] {
   }
 }
 
-/** In braces, so that the shell runs nothing of a script that was cut off. The marks set it apart from a login's output. */
+/**
+ * Wraps a command in braces, so that the shell runs nothing of a truncated script. The markers separate its output from
+ * login messages.
+ */
 function script(words: readonly string[]): string {
   return `{\necho\necho '--- begin'\n${HOST_FUNCTIONS}\n${words.map(shellWord).join(' ')}\necho '--- end'\n} </dev/null\n`
 }

@@ -3,13 +3,15 @@ import { explainHazard } from './apt-failures.ts'
 import { spaceProblems } from './problems.ts'
 import { firstFew, type Report } from './report.ts'
 
-/** An initramfs is made on the host, so apt does not count it. */
+/** The initramfs is built on the host, so apt does not include it in its size estimate. */
 const BOOT_MB_PER_KERNEL = 100
 const MB_PER_UNIT: Readonly<Record<string, number>> = { B: 1e-6, kB: 1e-3, MB: 1, GB: 1e3 }
-/** An image, not a metapackage such as proxmox-kernel-6.14. */
+/** Matches a kernel image, but not a metapackage such as proxmox-kernel-6.14. */
 const KERNEL_PACKAGE = /^(?:(?:proxmox|pve)-kernel|linux-image)-(\d+\.\d+\.\d+.*?)(?:-(?:un)?signed)?$/
 
-/** Reads the answer of `check`. apt prints `Inst NAME [FROM] (TO ORIGIN [ARCH])` and `Remv NAME [VERSION]`. */
+/**
+ * Parses the output of `check`, in which apt prints `Inst NAME [FROM] (TO ORIGIN [ARCH])` and `Remv NAME [VERSION]`.
+ */
 export function readPending(node: string, report: Report): PendingUpgrade {
   const packages = report.all('Inst').flatMap((line) => {
     const [, name, from, to] = /^(\S+) (?:\[(\S+)\] )?\((\S+)/.exec(line) ?? []

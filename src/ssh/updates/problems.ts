@@ -1,10 +1,10 @@
 import type { HostProblem } from '../../core/state/features/update-host.ts'
 import { firstFew, type Report } from './report.ts'
 
-/** Left free on each file system, for dpkg's database and for logs. */
+/** The space that must stay free on each file system for dpkg's database and for logs. */
 const MIN_FREE_MB = 50
 
-/** What speaks against upgrading or rebooting a host as it is now. */
+/** Returns the problems that currently affect upgrading or rebooting a host. */
 export function hostProblems(node: string, report: Report): HostProblem[] {
   const found = RULES.flatMap(({ code, blocks, explain }) => {
     const sentence = explain(node, report)
@@ -13,7 +13,10 @@ export function hostProblems(node: string, report: Report): HostProblem[] {
   return [...spaceProblems(node, report, {}), ...found]
 }
 
-/** `neededMb`: by folder. Folders on one file system add up. */
+/**
+ * Reports the file systems that lack space. `neededMb` is keyed by directory, and directories on one file system add
+ * up.
+ */
 export function spaceProblems(node: string, report: Report, neededMb: Readonly<Record<string, number>>): HostProblem[] {
   return [...Map.groupBy(report.rows('space'), ([, , mount]) => mount)].flatMap(([mount, rows]) => {
     const free = Math.floor((Number(rows[0]?.[1]) * 1024) / 1e6)
@@ -78,7 +81,10 @@ function upgradesItself(report: Report): boolean {
   return hasInterval && !settings.includes("enable='0'") && (timer.enabled || timer.active)
 }
 
-/** dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, dkms 2 a comma for the slash. It may exit with 0 after an error. */
+/**
+ * Explains missing DKMS modules. dkms 3 prints `NAME/VERSION, KERNEL, ARCH: installed`, and dkms 2 uses a comma instead
+ * of the slash. dkms may exit with 0 after an error.
+ */
 function explainDkms(node: string, report: Report): string | false {
   const lines = report.all('dkms')
   const next = report.one('next')

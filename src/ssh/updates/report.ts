@@ -2,7 +2,7 @@ import { list } from '../../core/phrase.ts'
 
 const MAX_NAMED = 5
 
-/** The lines of `KEY VALUE` that a script of host-scripts/ has printed, without control characters. */
+/** The `KEY VALUE` lines that a script in host-scripts/ printed, with control characters removed. */
 export class Report {
   readonly #values = new Map<string, string[]>()
 
@@ -27,13 +27,13 @@ export class Report {
     return this.#values.has(key)
   }
 
-  /** Each value as its words. */
+  /** Returns each value of a key, split into words. */
   rows(key: string): readonly (readonly string[])[] {
     return this.all(key).map((value) => value.split(' '))
   }
 }
 
-/** A list that stays short enough for a sentence. */
+/** Formats a list of names for a sentence, and abbreviates it if it is long. */
 export function firstFew(names: readonly string[]): string {
   return list(names.length > MAX_NAMED ? [...names.slice(0, MAX_NAMED), `${names.length - MAX_NAMED} more`] : names)
 }
