@@ -1,4 +1,4 @@
-# The image of proxmox-watchdog: docs/container.md says how to build and run it. Automation pins both bases by digest.
+# docs/container.md explains how to build and run this image. CI pins both base images by digest.
 ARG BASE=debian:trixie-slim
 ARG BUILD_BASE=node:24-trixie-slim
 
@@ -8,7 +8,7 @@ COPY package.json package-lock.json .npmrc ./
 COPY scripts/setup.mjs scripts/
 RUN node scripts/setup.mjs
 COPY . .
-# Its own Node is the one that the lock file names, as in every other package.
+# The image uses the Node version from the lock file, like every other package.
 RUN bin/node scripts/build.ts \
   && mkdir -p /program/bin \
   && cp -r dist package.json LICENSE /program/ \
@@ -17,10 +17,10 @@ RUN bin/node scripts/build.ts \
   && chmod 755 /program/bin/node-here
 
 FROM ${BASE}
-# More programs for this image, such as `fence-agents-ipmilan git`.
+# Additional packages to install, such as `fence-agents-ipmilan git`.
 ARG PACKAGES=""
-# fping has its right from its file; where the container may not have it, ping needs none. No program can become another
-# user, and ssh works only for one that has a name.
+# fping uses a file capability, and ping works without one if the container drops it. No program can switch to another
+# user. ssh works only for a user that has a name.
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends fping iputils-ping libcap2-bin openssh-client ${PACKAGES} \
   && find / -xdev -type f -perm /6000 -exec chmod a-s {} + \
@@ -44,7 +44,7 @@ LABEL org.opencontainers.image.title="proxmox-watchdog" \
 USER 10001:10001
 VOLUME /var/lib/proxmox-watchdog
 EXPOSE 8000
-# What it turned off it turns on before it ends: give it three minutes.
+# The watchdog turns outlets back on before it exits, so allow three minutes for it to stop.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=60s --timeout=30s --start-period=60s CMD ["proxmox-watchdog", "health"]
 ENTRYPOINT ["proxmox-watchdog"]

@@ -1,12 +1,13 @@
-# docker compose up --detach --build: docs/container.md.
+# Start this with `docker compose up --detach --build`. See docs/container.md.
 services:
   watchdog:
     build: .
     image: proxmox-watchdog
     restart: unless-stopped
-    # What it turned off it turns on before it ends.
+    # The watchdog turns outlets back on before it exits, which can take a while.
     stop_grace_period: 3m
-    # Its hosts and the strip are in the network of this machine, and it has to reach them when others do not.
+    # The watchdog uses this machine's network, so that it can reach the hosts and the strip even when other things
+    # fail.
     network_mode: host
     init: true
     read_only: true
@@ -20,7 +21,7 @@ services:
       KASA_PASSWORD: ${KASA_PASSWORD:-REPLACE-ME}
     volumes:
       - state:/var/lib/proxmox-watchdog
-      # With a file in place of `environment`: docs/configuration.md.
+      # Uncomment this to use a file instead of `environment`. See docs/configuration.md.
       # - ./config.yaml:/etc/proxmox-watchdog/config.yaml:ro
 volumes:
   state:

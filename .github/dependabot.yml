@@ -6,7 +6,7 @@ updates:
     groups:
       together: { update-types: [minor, patch] }
     ignore:
-      # The Node that packages carry, and its types, change their line by hand.
+      # Major versions of the bundled Node and its types are updated by hand.
       - { dependency-name: node-linux-*, update-types: ['version-update:semver-major'] }
       - { dependency-name: '@types/node', update-types: ['version-update:semver-major'] }
 

@@ -14,7 +14,7 @@ const ROUNDS = 3
 const MIN_RATE_RATIO = 0.5
 const MAX_P99_RATIO = 3
 
-/** Durable acknowledgements of the whole program over HTTP; beside it the same hooks in front of nothing. */
+/** Measures how fast the daemon durably acknowledges alerts over HTTP, compared with the same hooks without a store. */
 export const alertAcks: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookManners())
   const daemon = await AlertDaemon.start(`${sink.url}/hook`)
@@ -31,7 +31,7 @@ export const alertAcks: BenchModule = async () => {
       const from = number
       number += POSTS
       const measured = await postAll(ours, (index) => payload(from + index), POSTS, CLIENTS)
-      // What was acknowledged is looked at afterwards; the next round begins with an empty inbox.
+      // The acknowledged alerts are processed first, so that the next round starts with an empty inbox.
       while ((await daemon.get<{ inbox: number }>('/api/v1/alerting')).inbox > 0)
         await new Promise((go) => setTimeout(go, 50))
       return { ours: measured, peer: await postAll(peer, payload, POSTS, CLIENTS) }

@@ -6,16 +6,19 @@ import { alertmanagerMissing, startAlertmanager } from '../test/peers/alertmanag
 import { AlertDaemon, PORT, TOKEN } from './alert-daemon.ts'
 import { type BenchModule, unlimited } from './row.ts'
 
-/** One after another, each in a group of its own: how long from its POST until the sink has it. */
+/** The number of alerts that are sent one at a time, each in its own group, to measure the latency to the sink. */
 const ALONE = 200
-/** All at once, in groups of ten. */
+/** The number of alerts that are sent at once, in groups of ten. */
 const AT_ONCE = 2_000
 const PATIENCE_MS = 60_000
 
-/** Who takes alerts in, and where; `since` of an alert that fires from now on. */
+/** A system under test, with a function that posts alerts to it. */
 type Way = { readonly name: string; readonly post: (alerts: readonly object[]) => Promise<void> }
 
-/** Alerts to one sink by ours, which writes each down first, and by Alertmanager, which keeps them in memory. */
+/**
+ * Compares the delivery times of the watchdog, which stores each alert first, and Alertmanager, which keeps alerts in
+ * memory.
+ */
 export const alertChain: BenchModule = async () => {
   const missing = alertmanagerMissing()
   if (missing !== undefined) return [{ name: 'alerts to a sink, beside Alertmanager', skipped: missing }]
@@ -106,7 +109,7 @@ function row(name: string, ours: number, peer: number) {
   return unlimited({ name, ours, peer, unit: 'ms' })
 }
 
-/** Takes whatever is posted, and remembers when it saw an alert first. */
+/** An HTTP server that accepts any POST and records when each alert first arrived. */
 class Sink {
   readonly #server = createServer((request, response) => {
     const chunks: Buffer[] = []

@@ -11,7 +11,7 @@ const PROGRAM = fileURLToPath(new URL('../bin/proxmox-watchdog', import.meta.url
 export const TOKEN = 'token-of-the-bench'
 export const PORT = 18_994
 
-/** The real daemon with hooks and one webhook channel. */
+/** Runs the real daemon with hooks and one webhook channel. */
 export class AlertDaemon {
   readonly directory: string
   readonly #child: ChildProcess
@@ -21,7 +21,9 @@ export class AlertDaemon {
     this.#child = child
   }
 
-  /** `alerts`: more keys of that section; `rate` of the channel. */
+  /**
+   * Starts the daemon. `alerts` adds keys to that section of the configuration, and `rate` is the channel's rate limit.
+   */
   static async start(
     channelUrl: string,
     { alerts = '', rate = '{ burst: 10, every: 20ms }' } = {},
@@ -56,7 +58,7 @@ export class AlertDaemon {
     return (await (await fetch(`http://127.0.0.1:${PORT}${path}`)).json()) as T
   }
 
-  /** Megabytes, out of proc_pid_status(5). */
+  /** Returns a memory figure from proc_pid_status(5) in megabytes. */
   memoryMb(field: 'VmHWM' | 'VmRSS'): number {
     const text = readFileSync(`/proc/${this.#child.pid}/status`, 'utf8')
     return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(text)?.[1] ?? 0) / 1024
@@ -71,7 +73,7 @@ export class AlertDaemon {
   }
 }
 
-/** One that an earlier run left behind, say. */
+/** Reports whether the port is in use, for example by a daemon that an earlier run left behind. */
 async function somethingAnswers(): Promise<boolean> {
   const socket = connect({ host: '127.0.0.1', port: PORT })
   const answers = await once(socket, 'connect').then(

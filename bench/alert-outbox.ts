@@ -7,12 +7,14 @@ import { type BenchModule, unlimited, within } from './row.ts'
 
 const ALERTS = 10_000
 const MAX_MB = 150
-/** As the bench's channel is configured: one message each 20 ms, of at most 50 alerts. */
+/** The channel's rate limit allows one message of at most 50 alerts every 20 ms. */
 const MIN_DRAIN_MS = (ALERTS / 50) * 20
 
 type Status = { readonly inbox: number; readonly channels: readonly { readonly queued: number }[] }
 
-/** Ten thousand alerts wait for a channel that is dead; then it is up, and takes what its rate limit lets through. */
+/**
+ * Queues ten thousand alerts for a channel that is down, then measures how the queue drains once the channel recovers.
+ */
 export const alertOutbox: BenchModule = async () => {
   const manners = new WebhookManners()
   const sink = await ChannelServer.open(manners)

@@ -12,7 +12,7 @@ import { atMost, type BenchModule, type BenchRow } from './row.ts'
 const OUTBOX = 100_000
 const MAX_START_MS = 1_000
 const TURNS = 500
-/** The most urgent of 100,000 may take this much longer to find and put off than that of 2,000. */
+/** Finding and postponing the most urgent of 100,000 deliveries may take this many times as long as with 2,000. */
 const MAX_TURN_RATIO = 3
 const CHANNELS = ['discord', 'ntfy', 'email'] as const
 
@@ -32,7 +32,7 @@ function open(directory: string): Store {
   return opening.store
 }
 
-/** Alerts that fire, each with a message in a channel's queue, a tenth of them put off. */
+/** Fills the store with firing alerts, each with one queued message. A tenth of the messages are postponed. */
 function fill(alerts: AlertStore, count: number): void {
   const createdMs = Date.now()
   for (let from = 0; from < count; from += 5_000) {
@@ -52,7 +52,7 @@ function queueOne(rows: AlertRows, index: number, createdMs: number): void {
   rows.insertDelivery(delivery({ notification: made.id, channel, priority: index % 4, ...times }), events)
 }
 
-/** Opening, and what a dispatcher asks before its first message leaves. */
+/** Measures opening the store and the queries that the dispatcher runs before it sends its first message. */
 function startRow(directory: string): BenchRow {
   const started = performance.now()
   const store = open(directory)
@@ -67,7 +67,7 @@ function startRow(directory: string): BenchRow {
   return calibrated(`starting with ${OUTBOX.toLocaleString('en')} deliveries queued`, ours, MAX_START_MS)
 }
 
-/** Finding the next of a channel, putting it off, and asking when there is something to do: milliseconds each. */
+/** Returns the median milliseconds to find a channel's next delivery, postpone it, and query the next due time. */
 function turnMs(directory: string): number {
   const store = open(directory)
   const turn = () =>

@@ -8,14 +8,14 @@ import type { BenchModule, BenchRow } from './row.ts'
 const NODES = 5
 const GUESTS = 500
 const SCRAPES = 100
-/** The quietest batch counts, since other programs may use the machine. */
+/** Only the fastest batch counts, because other programs may be using the machine. */
 const BATCHES = 3
 const WARM_UP = 100
 const LIMIT_MS = 10
 
 /**
- * Scrapes over HTTP on loopback, the whole body read, of a cluster whose views are new each time: nothing that was
- * judged or rendered before serves again. Server and client share this thread, so its CPU time is that of both.
+ * Measures complete HTTP scrapes over loopback. The cluster's views are new each time, so no cached result is reused.
+ * The server and the client share this thread, so the CPU time covers both.
  */
 export const clusterFaces: BenchModule = async () => {
   const cluster = new FakeCluster(largeViews(NODES, GUESTS))

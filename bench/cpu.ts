@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs'
 
 export type CpuSeconds = { readonly own: number; readonly children: number }
 
-/** Linux counts in hundredths of a second here (USER_HZ), whatever its own clock is. */
+/** /proc reports CPU time in hundredths of a second (USER_HZ), regardless of the kernel's tick rate. */
 const TICKS_PER_SECOND = 100
 
-/** CPU seconds that a process and its ended and reaped children have used: proc_pid_stat(5), fields 14 to 17. */
+/** Returns the CPU seconds used by a process and its reaped children, from fields 14 to 17 of proc_pid_stat(5). */
 export function cpuSeconds(pid = process.pid): CpuSeconds {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   const fields = stat
@@ -16,7 +16,7 @@ export function cpuSeconds(pid = process.pid): CpuSeconds {
   return { own: (user + system) / TICKS_PER_SECOND, children: (childUser + childSystem) / TICKS_PER_SECOND }
 }
 
-/** What `act` used. */
+/** Returns the CPU seconds that this process and its children spent on `act`. */
 export async function cpuOf(act: () => Promise<unknown>): Promise<CpuSeconds> {
   const before = cpuSeconds()
   await act()

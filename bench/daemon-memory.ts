@@ -15,7 +15,7 @@ const ROUNDS = 2
 const INTERVAL_S = 25
 const LIMIT_MB = 110
 
-/** The memory of the whole daemon with 1,000 hosts on both ICMP and HTTPS: in operation, and its peak while it starts. */
+/** Measures the daemon's steady and peak memory with 1,000 hosts that are probed by both ICMP and HTTPS. */
 export const daemonMemory: BenchModule = async () => {
   const name = `memory of the daemon, ${TARGETS.toLocaleString('en')} hosts on icmp and https`
   const fping = peer('fping')
@@ -30,7 +30,7 @@ export const daemonMemory: BenchModule = async () => {
     writeFileSync(file, configuration(directory, Number(line.toString())))
     const path = `${dirname(fping.path)}${delimiter}${process.env.PATH ?? ''}`
     const run = [builtProgram(), 'run', '--config', file]
-    // Once before, so that the compiled code is kept, as it is from the second start on.
+    // A first run fills the compile cache, which every later start benefits from.
     await memoryOf(run, directory, path, 4_000)
     const { peakMb: idle } = await memoryOf([builtProgram(), 'health'], directory, path, 0)
     const { peakMb, residentMb } = await memoryOf(run, directory, path, (ROUNDS + 0.5) * INTERVAL_S * 1000)
@@ -61,7 +61,9 @@ function configuration(directory: string, port: number): string {
 
 type Memory = { readonly peakMb: number; readonly residentMb: number }
 
-/** A short command ends by itself, the daemon is asked to after `forMs`; `residentMb` is the most in the second half of it. */
+/**
+ * Runs a program until it exits, or stops it after `forMs`. `residentMb` is the maximum in the second half of the run.
+ */
 async function memoryOf(
   [program = '', ...args]: readonly string[],
   directory: string,
@@ -83,7 +85,7 @@ async function memoryOf(
   return { peakMb, residentMb }
 }
 
-/** Megabytes, out of proc_pid_status(5). */
+/** Returns a memory figure from proc_pid_status(5) in megabytes. */
 function statusMb({ pid }: ChildProcess, field: 'VmHWM' | 'VmRSS'): number {
   try {
     const [, kilobytes] = new RegExp(`${field}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? []

@@ -11,8 +11,8 @@ const LIMIT_MS = 250
 const VICTIM = 'pve2'
 
 /**
- * How long after the answer that decides (the last unanswered probe of the round that makes a host down) the first byte
- * reaches the strip: commit, queue, connection and request, on real sockets, with the strip's emulator in this process.
+ * Measures the time from the probe result that marks a host as down until the first byte reaches the power strip. This
+ * covers the commit, the queue, the connection and the request, using real sockets and an in-process emulator.
  */
 export async function firstByte(): Promise<readonly BenchRow[]> {
   const took: number[] = []
@@ -28,7 +28,7 @@ async function once(): Promise<number> {
   site.configure((configuration) => ({
     ...configuration,
     recovery: { ...configuration.recovery, startupGrace: '0s' },
-    // Only the first look at the strip, so that what reaches it later is the recovery.
+    // The strip is checked only at startup, so that any later traffic belongs to the recovery.
     deviceCheck: '1h',
   }))
   const running = await InProcess.start(site, clock)

@@ -6,7 +6,7 @@ export type Acks = { readonly perSecond: number; readonly p99Ms: number; readonl
 
 const STATUS_AT = 'HTTP/1.1 '.length
 
-/** Enough of HTTP to post as fast as a socket takes it: one request at a time on a connection that stays. */
+/** A minimal HTTP client that sends one request at a time over a persistent connection. */
 class Client {
   readonly #socket: Socket
   #answered: ((status: number) => void) | undefined
@@ -42,9 +42,9 @@ class Client {
 }
 
 /**
- * Posts `bodies` by so many clients at once; each posts again as soon as it has its answer. What is posted is made before
- * the first one leaves: the clock measures the server, and the two share a small machine. Every client has had an answer
- * by then, too: a server takes up one connection in a turn of its loop, and that is not what is measured.
+ * Posts `bodies` from several concurrent clients, each of which posts again as soon as it gets a response. The requests
+ * are built in advance, because the clients share a small machine with the server under test. Each client also
+ * completes one request first, so that accepting connections is not measured.
  */
 export async function postAll(
   where: { readonly host: string; readonly port: number; readonly path: string; readonly token?: string },
@@ -88,7 +88,7 @@ export async function postAll(
   return { perSecond, p99Ms: latencies.sort()[Math.floor(count * 0.99)] ?? 0, refused }
 }
 
-/** What Alertmanager posts of one alert: some 1.5 kB. */
+/** Returns an Alertmanager webhook payload with one alert, about 1.5 kB in size. */
 export function payload(number: number): string {
   const labels = {
     alertname: 'HostDown',

@@ -4,7 +4,7 @@ import { serveHooks } from '../src/http/hooks/serve-hooks.ts'
 import type { Alerting } from '../src/ports/alerting.ts'
 import type { Daemon } from '../src/ports/daemon.ts'
 
-/** The hooks as they are, in front of nothing: what is acknowledged a turn later was written nowhere. */
+/** This program serves the real hooks with a stub that acknowledges alerts without storing them. */
 const alerting = {
   accept: () => new Promise((resolve) => setImmediate(() => resolve({ ok: true }))),
   countHook: () => {},

@@ -1,4 +1,4 @@
-// A server of the probing bench, in a process of its own: answers 401 over TLS, as pveproxy does without a ticket.
+// This server for the probing benchmark returns 401 over TLS, as pveproxy does without a ticket.
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { selfSigned } from '../test/sockets/certificate.ts'
@@ -10,5 +10,5 @@ const server = createServer(selfSigned('bench', '127.0.0.1', 'rsa'), (_request, 
 server.listen({ port: 0, host: process.argv[2] ?? '127.0.0.1', backlog: 1024 }, () => {
   console.log((server.address() as AddressInfo).port)
 })
-// It ends with whoever started it.
+// The server exits together with its parent process.
 process.stdin.on('end', () => process.exit()).resume()

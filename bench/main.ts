@@ -40,11 +40,11 @@ const MODULES: Record<string, BenchModule> = {
   ups,
   pair,
   'page-load': pageLoad,
-  // What drives the browser is large, and would weigh on the parts that measure this process.
+  // The browser driver is loaded on demand, because its size would distort the benchmarks that measure this process.
   page: async () => (await import('./page.ts')).page(),
 }
 
-/** Run only where named. */
+/** These benchmarks run only if they are named on the command line. */
 const LONG: ReadonlySet<string> = new Set(['proxmox-memory'])
 
 /** These mostly wait, and measure only other processes, so they run at the same time. */
@@ -75,14 +75,14 @@ async function measure([name, run]: readonly [string, BenchModule]): Promise<voi
   console.error(`${name} took ${Math.round((performance.now() - startedMs) / 1000)} s.`)
 }
 
-/** What the tests have brought serves here as well: the program finds it in the PATH, as on a machine that has it. */
+/** Adds the fping that was downloaded for the tests to PATH, so that the daemon finds it as if it were installed. */
 async function usePeers(): Promise<void> {
   if ('missing' in peer('fping')) await bringPeers((line) => console.error(line))
   const fping = peer('fping')
   if ('path' in fping) process.env.PATH = `${process.env.PATH ?? ''}${delimiter}${dirname(fping.path)}`
 }
 
-/** One part that cannot be measured does not take the others with it. */
+/** Records a failed benchmark without stopping the others. */
 function failed(name: string, error: unknown): readonly (BenchRow | BenchSkip)[] {
   missed += 1
   return [{ name, skipped: `it failed: ${error instanceof Error ? error.message : String(error)}` }]
@@ -93,7 +93,7 @@ function cells(row: BenchRow): string[] {
   return [figure(row.ours), figure(row.peer), row.ratio.toFixed(2), row.unit, row.limit, verdict, row.name]
 }
 
-/** Numbers to the right; what is measured comes last, since it may be long. */
+/** Formats a table row. Numbers are right-aligned, and the name comes last because it may be long. */
 function line([ours = '', peerOf = '', ratio = '', unit = '', limit = '', verdict = '', name = '']: string[]): string {
   const numbers = `${ours.padStart(9)} ${peerOf.padStart(9)} ${ratio.padStart(7)}`
   return `${numbers}  ${unit.padEnd(9)}  ${limit.padEnd(13)}  ${verdict.padEnd(6)}  ${name}`.trimEnd()

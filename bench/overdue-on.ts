@@ -13,8 +13,8 @@ const HOLD_MS = 1_000
 const NODE = fileURLToPath(new URL('../bin/node', import.meta.url))
 
 /**
- * How long after the start of the process an outlet that should have been on for long is on: the watchdog was killed in
- * mid-hold and is started when the hold is over. Beside it a Node that starts and does nothing.
+ * Measures the time from process start until an overdue outlet is on. The watchdog is killed while the outlet is off,
+ * and restarted after the hold time. The baseline is the startup time of an empty Node process.
  */
 export async function overdueOn(): Promise<readonly BenchRow[]> {
   const took: number[] = []

@@ -23,7 +23,10 @@ const PORT = 18_987
 const BASE = `http://127.0.0.1:${PORT}`
 const NAME = `CPU of the daemon, ${HOSTS.toLocaleString('en')} hosts and ${PAGES} open pages, no late round (peer: no page)`
 
-/** Measured soon after the start, when every round lengthens every history bar, and so sends every host to every page. */
+/**
+ * Measures the daemon's CPU use with many open pages. It runs soon after startup, when each round extends every history
+ * bar and therefore sends every host to every page.
+ */
 export const pageLoad: BenchModule = async () => {
   const fping = peer('fping')
   if ('missing' in fping) return [{ name: NAME, skipped: fping.missing }]

@@ -11,9 +11,9 @@ import { median } from './median.ts'
 import { loopbackAddresses } from './probing-targets.ts'
 import { type BenchModule, type BenchRow, unlimited, within } from './row.ts'
 
-/** Its entry script after gzip. Not measured in this run. */
+/** The gzipped size of Uptime Kuma's entry script, which was measured separately. */
 const UPTIME_KUMA_KB = 620
-/** A slow 4G connection: milliseconds added to each request, and bytes a second. */
+/** These settings emulate a slow 4G connection. Latency is in milliseconds, and throughput in bytes per second. */
 const NETWORK = { offline: false, latency: 150, downloadThroughput: 200_000, uploadThroughput: 93_750 }
 const CPU_SLOWDOWN = 4
 const HOSTS = 1_000
@@ -22,10 +22,10 @@ const UPDATES = 5_000
 const LOADS = 3
 const ALERTS = 5
 const PARTS = { headline: '.headline h1', 'whole overview': '.host' }
-/** Two frames at 60 Hz. */
+/** This limit equals two frames at 60 Hz. */
 const MAX_FRAME_MS = 34
 
-/** The page in Chromium: its size, how soon it can be read, how it scrolls, and whether it grows. */
+/** Measures the page's size, load time, scrolling and memory growth in Chromium. */
 export const page: BenchModule = async () => {
   const rows = await sizes()
   const missing = missingPeers('chromium', 'fping')
@@ -90,14 +90,14 @@ async function slowPhone(browser: Browser): Promise<Page> {
   return page
 }
 
-/** From the navigation, with an empty cache, to the end of the first frame that has that part. */
+/** Measures the time from navigation with an empty cache to the end of the first frame that shows the given part. */
 async function firstReading(
   browser: Browser,
   site: PageSite,
   part: keyof typeof PARTS,
   maxMs?: number,
 ): Promise<BenchRow> {
-  // A package has the page ready; a clone bundles it now.
+  // A clone bundles the page on the first request, which should not be measured.
   await fetch(site.url)
   const times: number[] = []
   for (let run = 0; run < LOADS; run += 1) {
@@ -127,7 +127,7 @@ async function delay(browser: Browser, site: PageSite): Promise<BenchRow> {
   await tab.goto(`${site.url}#/alerts`)
   const times: number[] = []
   for (let run = 0; run < ALERTS; run += 1) {
-    // At another point of the server's beat each time.
+    // Each alert is fired at a different point in the server's update interval.
     await sleep(1_000 + (run * 500) / ALERTS)
     const [title, begunMs] = [`Change ${run}`, performance.now()]
     await site.fire({ title })
@@ -137,7 +137,10 @@ async function delay(browser: Browser, site: PageSite): Promise<BenchRow> {
   return calibrated(`from an alert to an open page, slowest of ${ALERTS}`, Math.max(...times), 1_000)
 }
 
-/** The watchdog would take hours to send so many, so they are made in the browser and handed to the page's stream. */
+/**
+ * Measures memory growth over many updates. They are generated in the browser, because the daemon would take hours to
+ * send them.
+ */
 async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
   const overview = applyUpdate(undefined, await (await fetch(new URL(PAGE_PATHS.overview, site.url))).json())
   await using tab = (await openTab(browser)).page
@@ -147,7 +150,7 @@ async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
   )
   await tab.goto(site.url)
   await tab.waitForFunction(() => Reflect.get(window, 'stream')?.readyState === EventSource.OPEN)
-  // These let the browser compile what it is going to compile.
+  // These first updates let the browser finish its JIT compilation.
   const warmUp = UPDATES / 10
   await tab.evaluate(feed, { overview, from: 0, to: warmUp })
   const before = await memoryOf(devtools)
@@ -171,7 +174,10 @@ async function growth(browser: Browser, site: PageSite): Promise<BenchRow[]> {
   ]
 }
 
-/** Runs in the page. Each update changes every host, replaces the alert and the events, and is seen to be taken. */
+/**
+ * Sends updates from within the page and verifies that each is rendered. Each changes every host, the alert and the
+ * events.
+ */
 async function feed({ overview, from, to }: { overview: Overview; from: number; to: number }): Promise<void> {
   for (let n = from; n < to; n += 1) {
     const sentence = `Update ${n}.`
@@ -194,14 +200,14 @@ async function feed({ overview, from, to }: { overview: Overview; from: number; 
 }
 
 async function memoryOf(devtools: CDPSession): Promise<{ mb: number; nodes: number }> {
-  // Removed nodes are let go of with the next frame.
+  // Removed DOM nodes are released only with the next frame.
   await sleep(200)
   await devtools.send('HeapProfiler.collectGarbage')
   const { usedSize } = await devtools.send('Runtime.getHeapUsage')
   return { mb: usedSize / 1e6, nodes: (await devtools.send('Memory.getDOMCounters')).nodes }
 }
 
-/** From top to bottom at 50 px a frame, which is a brisk flick. */
+/** Scrolls from top to bottom at 50 px per frame, which is like a brisk flick. */
 async function scrolling(browser: Browser, url: string, what: string, first: string, last: string): Promise<BenchRow> {
   await using phone = await slowPhone(browser)
   await phone.goto(url)
@@ -214,7 +220,7 @@ async function scrolling(browser: Browser, url: string, what: string, first: str
     }
     return ends.slice(1).map((end, index) => end - ends[index]!)
   })
-  // Frames in which nothing was drawn would be quick, too.
+  // This verifies that the rows were rendered, because empty frames would be fast too.
   await phone.getByRole('region').filter({ hasText: first }).first().locator('ul').last().scrollIntoViewIfNeeded()
   await phone.getByText(last, { exact: true }).waitFor()
   const p95 = frames.sort((a, b) => a - b)[Math.floor(frames.length * 0.95)]!

@@ -14,11 +14,14 @@ import { atMost, type BenchModule, type BenchRow, unlimited } from './row.ts'
 const LEASE_MS = 15_000
 const MAX_FAILOVER_LEASES = 2
 const SETTLE_MS = 10_000
-/** One round at the default interval. */
+/** This is one round at the default interval. */
 const IDLE_MS = 30_000
 const OUTLETS = [0, 1, 2, 3]
 
-/** Two instances on three members of etcd, beside one that runs alone; all on this machine, with the default times. */
+/**
+ * Compares two instances on a three-member etcd with a single instance. All run on this machine with the default
+ * timings.
+ */
 export const pair: BenchModule = async () => {
   const skipped = missingPeers('etcd')
   if (skipped !== undefined) return [{ name: 'several instances', skipped }]

@@ -1,4 +1,4 @@
-// Run by the probing bench in a process of its own: some rounds with both probes, then the most memory it ever had.
+// This child process of the probing benchmark runs a few rounds with both probes and prints its peak memory.
 import { httpsTargets, icmpTargets } from './probing-targets.ts'
 
 const [count = 0, port = 0] = process.argv.slice(2).map(Number)

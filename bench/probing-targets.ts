@@ -2,7 +2,7 @@ import type { ProbeTarget } from '../src/ports/probe.ts'
 import { type HttpsSettings, https } from '../src/probes/https.ts'
 import { type IcmpSettings, icmp } from '../src/probes/icmp.ts'
 
-/** Different loopback addresses, all of which answer. */
+/** Returns distinct loopback addresses, all of which respond. */
 export function loopbackAddresses(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `127.${1 + (i >> 14)}.${(i >> 7) & 127}.${1 + (i & 127)}`)
 }

@@ -18,14 +18,14 @@ import { atMost, type BenchRow, type BenchSkip, within } from './row.ts'
 const ICMP_TARGETS = 10_000
 const HTTPS_TARGETS = 1_000
 const HTTPS_BATCH = 200
-/** Odd, so that one pair is the median. */
+/** The count is odd, so that one pair is the median. */
 const HTTPS_PAIRS = 9
 const ROUND_MS = 30_000
 const MAX_ICMP_RATIO = 1.5
 const MAX_HTTPS_RATIO = 1.3
 const MAX_MEMORY_MB = 110
 
-/** The probing part of the table. Traffic to loopback only. */
+/** Runs the probing benchmarks, which send traffic only to loopback addresses. */
 export async function probing(): Promise<(BenchRow | BenchSkip)[]> {
   const server = await startServer()
   try {
@@ -52,7 +52,7 @@ async function icmpCpu(): Promise<BenchRow> {
   return atMost(MAX_ICMP_RATIO, { name, ours: own + children, peer, unit: 'CPU s' })
 }
 
-/** The arguments of our sweep over so many targets, its output thrown away. */
+/** Runs fping by itself with the same arguments as the ICMP probe, and discards its output. */
 async function fpingAlone(): Promise<void> {
   const stdin = `127.0.0.1\n${loopbackAddresses(ICMP_TARGETS).join('\n')}\n`
   const args = ['-q', '-C', '1', '-p', '1500', '-t', '1500', '-i', '1']
@@ -96,8 +96,8 @@ async function bareConnects(port: number, count: number): Promise<void> {
 }
 
 /**
- * The way a small daemon runs: a young generation of a few megabytes, which else grows to 48 while it is hardly used,
- * and a compile cache, without which the compiler of types alone holds twenty.
+ * Measures memory with the settings of a small daemon. Without them, the young generation grows to 48 MB while hardly
+ * used, and the type stripper alone holds 20 MB for lack of a compile cache.
  */
 function memory(port: number): BenchRow {
   const program = fileURLToPath(new URL('./probing-memory.ts', import.meta.url))

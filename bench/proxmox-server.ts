@@ -1,5 +1,5 @@
-// Servers of the Proxmox bench, in a process of their own: a cluster of five nodes with 500 guests. Prints their ports;
-// a line `dead N` on its input makes the Nth node answer nothing from then on. Ends with whoever started it.
+// This program serves a cluster of five nodes with 500 guests for the Proxmox benchmark, and prints their ports. The
+// input line `dead N` makes node N stop responding. It exits together with its parent process.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -9,7 +9,7 @@ import { selfSigned } from '../test/sockets/certificate.ts'
 
 const NODES = 5
 const GUESTS = 500
-/** pveproxy keeps an idle connection for 5 s of the time that the bench lets pass faster. */
+/** pveproxy keeps an idle connection for 5 s. The benchmark passes that time scaled to its faster clock. */
 const [idleMs = 5_000] = process.argv.slice(2).map(Number)
 
 const key = selfSigned('bench', '127.0.0.1', 'rsa')

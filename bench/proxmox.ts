@@ -12,28 +12,30 @@ import { cpuSeconds } from './cpu.ts'
 import { type BenchRow, within } from './row.ts'
 
 const POLL_MS = 15_000
-/** A poll in a quarter of a second: all rhythms keep their proportions. */
+/** At this speed a poll interval takes a quarter of a second, and all intervals keep their proportions. */
 const PACE = 60
 const WARM_UP_POLLS = 40
 const POLLS = 40
-/** Ages are measured more slowly: at the other pace a machine that is busy for a moment would count as a poll. */
+/**
+ * Data age is measured on a slower clock, because otherwise a brief stall of the machine would count as a missed poll.
+ */
 const AGE_PACE = 10
 const DEAD_POLLS = 4
 const MAX_CALLS = 45
 const MAX_KILOBYTES = 250
-/** 2 % of a core. */
+/** The limit is 2 % of a core. */
 const MAX_CPU_MS = 0.02 * POLL_MS
 const MAX_AGE_POLLS = 2
 /** The limit for the growth of the heap. Only `proxmox-memory` polls often enough to find a small leak. */
 const MAX_GROWTH_MB = 1
-/** For the long look at memory: as fast as two cores answer. */
+/** The long memory benchmark runs as fast as two cores can keep up. */
 const LONG_PACE = 150
 const LONG_POLLS = 10_000
 const SAMPLE_EVERY_POLLS = 250
 
 type Server = { readonly child: ChildProcess; readonly ports: readonly number[] }
 
-/** The Proxmox part of the table: five nodes and 500 guests, answered by another process. */
+/** Measures polling five nodes with 500 guests, which another process serves. */
 export async function proxmox(): Promise<readonly BenchRow[]> {
   const server = await startServer()
   try {
@@ -44,7 +46,7 @@ export async function proxmox(): Promise<readonly BenchRow[]> {
   }
 }
 
-/** The same cluster over 10,000 polls, which is 42 hours of its time: takes a quarter of an hour. */
+/** Measures heap growth over 10,000 polls, which simulates 42 hours in about 15 minutes. */
 export async function proxmoxMemory(): Promise<readonly BenchRow[]> {
   const server = await startServer()
   try {
@@ -91,7 +93,7 @@ async function watching<T>(
     },
     { clock, random: Math.random },
   )
-  // As whoever listens does: the views are put together each time.
+  // The views are rebuilt after each change, as they are for the daemon's subscribers.
   watch.subscribe(() => watch.views())
   try {
     return await measure(watch, clock, server)
@@ -126,7 +128,7 @@ async function withOneDead(watch: ClusterWatch, clock: PacedClock, server: Serve
   let oldestMs = 0
   await clock.sleep(2 * POLL_MS)
   server.child.stdin?.write('dead 5\n')
-  // The first call that hangs has begun by then.
+  // After one poll interval, the first call to the dead node has started.
   await clock.sleep(POLL_MS)
   for (let i = 0; i < DEAD_POLLS * 5; i += 1) {
     await clock.sleep(POLL_MS / 5)
@@ -150,7 +152,7 @@ function costs(watch: ClusterWatch): { readonly calls: number; readonly bytes: n
   }
 }
 
-/** What is alive: everything else is collected first. */
+/** Returns the size of the live heap after a garbage collection. */
 function heapMb(): number {
   collectGarbage()
   return process.memoryUsage().heapUsed / 1024 / 1024

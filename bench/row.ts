@@ -1,24 +1,24 @@
-/** One line of the table: ours beside a peer, or a limit, measured in the same run. */
+/** One row of the results table, which compares a measurement with a baseline from the same run or with a limit. */
 export type BenchRow = {
   readonly name: string
   readonly ours: number
   readonly peer: number
-  /** ours / peer. */
+  /** The measurement divided by the baseline. */
   readonly ratio: number
-  /** In words: `<= 1.5 x`, `110 MB`. */
+  /** The limit as text, such as `<= 1.5 x` or `110 MB`. */
   readonly limit: string
   readonly unit: string
   readonly ok: boolean
 }
 
-/** A part that cannot be measured here, and why: printed, and no failure. */
+/** A benchmark that cannot run on this machine, with the reason. It is printed but does not count as a failure. */
 export type BenchSkip = { readonly name: string; readonly skipped: string }
 
 export type BenchModule = () => Promise<readonly (BenchRow | BenchSkip)[]>
 
 type Figures = Pick<BenchRow, 'name' | 'ours' | 'peer' | 'unit'>
 
-/** Returns a row that is only reported. */
+/** Returns a row that has no limit. */
 export function unlimited(figures: Figures): BenchRow {
   return { ...figures, ratio: figures.ours / figures.peer, limit: 'none', ok: true }
 }

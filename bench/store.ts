@@ -12,13 +12,15 @@ import { atLeast, type BenchRow } from './row.ts'
 const COMMITS = 500
 const ROUNDS = 5
 const EVENTS = 200_000
-/** A commit of the engine (a power operation, a host, an event) may take this share of what one bare row takes. */
+/**
+ * Engine commits (a power operation, a host and an event) must reach this fraction of the rate of single-row inserts.
+ */
 const MIN_RATE_RATIO = 0.4
 const MAX_OPEN_MS = 500
 
 const now = () => ({ wallMs: Date.now(), bootId: 'bench', monoMs: performance.now() })
 
-/** Calls a second of `act`. */
+/** Returns how many calls of `act` complete per second. */
 function rateOf(act: (index: number) => void): number {
   const started = performance.now()
   for (let index = 0; index < COMMITS; index += 1) act(index)
@@ -63,7 +65,7 @@ function engineCommits(directory: string): { commit: (index: number) => void; fi
   }
 }
 
-/** Rounds of both in turn, so that a busy disk slows both; the median of the ratios counts. */
+/** Alternates the two measurements so that a busy disk slows both, and reports the pair with the median ratio. */
 export function benchStore(): BenchRow[] {
   const directory = mkdtempSync(join(tmpdir(), 'bench-store-'))
   try {
@@ -87,7 +89,10 @@ export function benchStore(): BenchRow[] {
   }
 }
 
-/** Opening includes a check of every page: it stands between a restart and an overdue ON. */
+/**
+ * Measures opening the store. This includes an integrity check of every page, which delays an overdue ON after a
+ * restart.
+ */
 function openingRow(directory: string): BenchRow {
   const started = performance.now()
   const opening = openStore({ directory, now })

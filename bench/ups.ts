@@ -16,27 +16,30 @@ const POLL_MS = 1_000
 const MAX_POLLS = 2
 const UNITS = 50
 const MEASURED_MS = 5_000
-/** Per second: 5 % of a core. */
+/** The limit is 50 ms per second, or 5 % of a core. */
 const MAX_CPU_MS = 50
 
-/** The UPS part of the table: how fast a power failure is seen, and what many UPSes cost. */
+/** Measures how quickly a power failure is detected, and the CPU cost of polling many UPSes. */
 export async function ups(): Promise<readonly BenchRow[]> {
   return [...(await reaction()), await cpu()]
 }
 
-/** From the moment in which mains fails until that is committed and reported, at the usual poll of a second. */
+/**
+ * Measures the time from a mains failure until it is committed and reported, at the default poll interval of one
+ * second.
+ */
 async function reaction(): Promise<readonly BenchRow[]> {
   const spec = { ...smallLab(), upses: [{ name: 'ups', strips: ['strip'], capacityWattHours: 165 }] }
   const site = await LabSite.open({ spec })
   const { upsd } = site.lab.state()
   const units = [{ name: 'ups', server: upsd?.address, port: upsd?.port }]
-  // The failures are over before anything would be done about them.
+  // The long debounce keeps the watchdog from acting on these short failures.
   site.configure((configuration) => ({ ...configuration, ups: { units, debounce: '10m' } }))
   const running = await InProcess.start(site, new SystemClock())
   try {
     await running.seesAllUp()
     const polled = await failures(site, running, () => {})
-    // What `ups notify` does, as the NOTIFYCMD of an upsmon.
+    // This is what `ups notify` does when upsmon runs it as its NOTIFYCMD.
     const notified = await failures(site, running, () => running.daemon.upsControl()?.look())
     return [
       row('a UPS on battery is reported, by poll, slowest', Math.max(...polled)),
@@ -52,7 +55,7 @@ async function reaction(): Promise<readonly BenchRow[]> {
 async function failures(site: LabSite, running: InProcess, notify: () => void): Promise<number[]> {
   const took: number[] = []
   for (let run = 0; run < RUNS; run += 1) {
-    // At any moment between two polls.
+    // Each failure starts at a different point between two polls.
     await sleep((run * POLL_MS) / RUNS)
     running.reported.length = 0
     const beganMs = performance.now()
@@ -70,7 +73,7 @@ function row(name: string, ours: number): BenchRow {
   return atMost(MAX_POLLS, { name: `${name} of ${RUNS} (peer: the poll interval)`, ours, peer: POLL_MS, unit: 'ms' })
 }
 
-/** The whole daemon with 50 UPSes at a second each, less the same daemon without any. */
+/** Measures the daemon's CPU time with 50 UPSes polled every second, minus its CPU time without any. */
 async function cpu(): Promise<BenchRow> {
   const child = spawn(process.execPath, [fileURLToPath(new URL('upsd-server.ts', import.meta.url)), String(UNITS)], {
     stdio: ['pipe', 'pipe', 'inherit'],

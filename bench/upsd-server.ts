@@ -1,4 +1,4 @@
-// The lab's upsd with 50 UPSes, in a process of its own. Prints its port; ends with whoever started it.
+// This program runs the lab's upsd with 50 UPSes and prints its port. It exits together with its parent process.
 import { UpsdServer } from '../src/lab/servers/upsd/upsd-server.ts'
 import { advanceTo, createWorld } from '../src/lab/world/index.ts'
 

@@ -1,4 +1,4 @@
-// Makes `dist/`, or the folder that is named, the program in the form in which packages carry it: `npm run build`.
+// `npm run build` bundles the program for packaging into `dist/`, or into the directory given as an argument.
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -8,14 +8,17 @@ import { bundlePage } from './page/bundle.ts'
 const root = fileURLToPath(new URL('..', import.meta.url))
 const target = resolve(process.argv[2] ?? join(root, 'dist'))
 
-/** Files beside the code that it reads when it runs. Chunks lie flat in `dist/`, so that `import.meta` finds them there. */
+/**
+ * The data files that the program reads at run time. All chunks are directly in `dist/`, so that `import.meta` finds
+ * the files.
+ */
 const DATA = {
   'src/store/migrations': 'migrations',
   'deploy/node': 'node',
   'src/ssh/updates/host-scripts': 'host-scripts',
 }
 
-/** Programs of their own that the code starts by `new URL('./NAME.ts', import.meta.url)`, such as workers. */
+/** Finds the entry points, such as workers, that the code starts with `new URL('./NAME.ts', import.meta.url)`. */
 function ownPrograms(): Readonly<Record<string, string>> {
   const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
   const found = sources
@@ -41,16 +44,16 @@ const pointToBuilt: Plugin = {
 }
 
 /**
- * V8 keeps a source with one character beyond Latin-1 in twice the memory. Escapes mean the same in strings, templates
- * and patterns, and lines stay where the source map has them.
+ * Escapes non-ASCII characters, because V8 uses twice the memory for a source that contains any character beyond
+ * Latin-1. The escapes are equivalent in strings, templates and patterns, and keep the line numbers of the source map.
  */
 function onlyAscii(code: string): string {
   return code.replace(/[^\0-\x7f]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
 /**
- * `import` reads every export of a module of Node, and one of `node:http` brings a second HTTP client with it, which takes
- * time and memory at each start. Modules that are asked for by name keep it where it is.
+ * Replaces imports of Node modules with `getBuiltinModule`. An `import` evaluates every export, and one export of
+ * `node:http` loads a second HTTP client, which costs time and memory at each start.
  */
 function withoutFacades(code: string): string {
   return code.replace(/^import (\w+|\{[^}]*\}) from "(node:[\w/]+)";$/gm, (_, names: string, module: string) => {
@@ -59,7 +62,7 @@ function withoutFacades(code: string): string {
   })
 }
 
-/** The licences of what is bundled ask to be passed on with it. */
+/** Collects the licences of the bundled packages, which must be distributed with them. */
 function licences(chunks: readonly OutputChunk[]): string {
   const packages = new Set(
     chunks.flatMap(({ moduleIds }) =>
@@ -85,12 +88,12 @@ const { output } = await build({
     dir: target,
     cleanDir: true,
     format: 'esm',
-    // Not minified: that saves no memory, and names and lines are what a report of an error needs.
+    // Minifying would save no memory, and error reports need the original names and lines.
     minify: false,
     comments: false,
     sourcemap: true,
     sourcemapExcludeSources: true,
-    // The same wherever it is built.
+    // Relative paths make the build reproducible in any directory.
     sourcemapPathTransform: (path, map) => relative(join(root, 'dist'), resolve(dirname(map), path)),
     entryFileNames: '[name].js',
     chunkFileNames: '[name]-[hash].js',

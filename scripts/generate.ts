@@ -1,5 +1,5 @@
-// Writes the files that are made from the configuration's schema, the program itself and the declarations of dashboards:
-// `npm run generate`.
+// `npm run generate` writes the files that derive from the configuration schema, the program and the dashboard
+// definitions.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -1,4 +1,5 @@
-// Makes the Debian package: `npm run package:deb -- amd64 arm64`, each on any machine; of this machine's kind without a word.
+// `npm run package:deb -- amd64 arm64` builds the Debian packages on any machine. The default is this machine's
+// architecture.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -37,7 +38,10 @@ function git(...args: string[]): string {
   return status === 0 ? stdout.trim() : ''
 }
 
-/** Two commits make two versions, the later one the higher; a tag of the version itself has no addition. */
+/**
+ * Returns the package version. A tagged release uses the plain version, and other commits get a suffix that sorts by
+ * date.
+ */
 function versionOf(date: Date): string {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const commit = git('rev-parse', 'HEAD').slice(0, 8)
@@ -46,7 +50,7 @@ function versionOf(date: Date): string {
   return `${version}+git${date.toISOString().replaceAll(/\D/g, '').slice(0, 12)}.${commit}`
 }
 
-/** The same sources make the same package. */
+/** Returns the date of the sources instead of the current time, so that the package is reproducible. */
 function dateOf(): Date {
   const seconds = process.env.SOURCE_DATE_EPOCH || git('log', '-1', '--format=%ct')
   return seconds === '' ? statSync(join(root, 'package.json')).mtime : new Date(Number(seconds) * 1000)
@@ -87,7 +91,7 @@ function control(stage: string, files: readonly PackageFile[], fields: Readonly<
 function make(architecture: Architecture, version: string, date: Date, output: string, isQuick: boolean): string {
   const stage = mkdtempSync(join(tmpdir(), 'proxmox-watchdog-deb-'))
   try {
-    // Of its own, so that nobody's dist/ is in the way.
+    // The build goes to a temporary directory, so that it does not conflict with an existing dist/.
     execFileSync(process.execPath, [join(root, 'scripts/build.ts'), `${stage}.built`], {
       stdio: ['ignore', 'ignore', 'inherit'],
     })
@@ -101,7 +105,7 @@ function make(architecture: Architecture, version: string, date: Date, output: s
     })
     lay(stage, files)
     control(stage, files, { VERSION: version, ARCHITECTURE: architecture, MAINTAINER: maintainer })
-    // Folders get their mode by our umask.
+    // The modes of directories would otherwise depend on the umask.
     for (const entry of readdirSync(stage, { recursive: true, withFileTypes: true })) {
       if (entry.isDirectory()) chmodSync(join(entry.parentPath, entry.name), 0o755)
     }

@@ -9,10 +9,10 @@ const CACHE = fileURLToPath(new URL('../.cache/peers', import.meta.url))
 const BUDGET_MS = 1_200_000
 
 /**
- * Brings the independent programs that tests talk to (fping, a BMC simulator, fence agents, promtool, ...): the
- * system's own where installed, else unpacked into `.cache/peers/`. Writes `.cache/peers/peers.json`, which
- * `test/peers/find-peer.ts` reads: an absolute path or null by name, and `reasons` for the missing. A peer that cannot
- * be had is no failure: its tests skip and say why. `PEERS_UNPACK=1` ignores what is installed.
+ * Provides the third-party programs that tests use, such as fping, a BMC simulator, fence agents and promtool.
+ * Installed programs are preferred unless `PEERS_UNPACK=1` is set, and the others are unpacked into `.cache/peers/`.
+ * The result goes to `.cache/peers/peers.json`, which maps each name to an absolute path or null and lists `reasons`
+ * for missing programs. If a program is unavailable, its tests are skipped with that reason.
  */
 export async function bringPeers(report: (line: string) => void): Promise<void> {
   mkdirSync(CACHE, { recursive: true })
@@ -20,7 +20,7 @@ export async function bringPeers(report: (line: string) => void): Promise<void> 
   const apt = new Apt(join(CACHE, 'apt'), signal)
   const paths: Record<string, string | null> = {}
   const reasons: Record<string, string> = {}
-  // One after the other: they share one download folder and one package cache.
+  // The recipes run sequentially, because they share one download directory and one package cache.
   for (const recipe of RECIPES) {
     const isUnpacked = recipe.ownRoot === true || recipe.alwaysUnpacked === true || process.env.PEERS_UNPACK === '1'
     const installed = isUnpacked ? undefined : findInstalled(recipe.name)
@@ -30,7 +30,7 @@ export async function bringPeers(report: (line: string) => void): Promise<void> 
         ? { reason: 'only root can start a Debian of its own' }
         : await unpack(recipe, CACHE, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
-      // They come together, also where the system has them.
+      // The companion programs are always in the same directory, even if the system installed them.
       paths[name] = 'path' in found ? join(dirname(found.path), name) : null
       if ('reason' in found) reasons[name] = found.reason
     }

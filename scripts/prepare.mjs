@@ -1,4 +1,4 @@
-// What npm runs before it packs a checkout, also one that it has cloned itself: `npm pack`, `npm install git+https://...`.
+// npm runs this script before it packs a checkout, both for `npm pack` and for `npm install git+https://...`.
 import { spawnSync } from 'node:child_process'
 import { cpSync, lstatSync, mkdirSync, readdirSync, realpathSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,16 +7,17 @@ import { fileURLToPath } from 'node:url'
 const root = fileURLToPath(new URL('..', import.meta.url))
 const { env } = process
 
-/** `npm install` in a clone: the program runs from source there, and npm has just brought what it needs. */
+/** `npm install` in a clone needs no build, because the program runs from source there. */
 const isAtHome =
   ['install', 'ci'].includes(env.npm_command) &&
   env.npm_config_global !== 'true' &&
   root === join(env.npm_config_local_prefix ?? '', '/')
 
-/** Whether npm has cloned it itself, packs it, and deletes it. */
+/** Whether this is a temporary clone that npm packs and then deletes. */
 const isPassing = /\/_cacache\/tmp\/git-clone/.test(root)
 
-// Of a clone npm first installs the dependencies, which calls us, too. The build is needed once, before it packs.
+// npm also runs this script while it installs the dependencies of its clone. The build is needed only once, before
+// packing.
 if (env._PACOTE_NO_PREPARE_ === undefined && !isAtHome) await prepare()
 
 async function prepare() {
@@ -29,8 +30,8 @@ async function prepare() {
 }
 
 /**
- * `npm install -g` of a git address installs the clone's dependencies with `-g`, too: it links the clone, which it then
- * deletes, into the place of the package (github.com/npm/cli/issues/6984). The link makes way for a folder.
+ * Replaces a bad link with a directory. `npm install -g` of a git URL also passes `-g` when it installs the clone's
+ * dependencies, which links the temporary clone into the package's place (github.com/npm/cli/issues/6984).
  */
 function unlinkFromGlobal() {
   const place = join(env.npm_config_global_prefix ?? env.npm_config_prefix ?? '', 'lib/node_modules/proxmox-watchdog')
@@ -41,7 +42,7 @@ function unlinkFromGlobal() {
   return true
 }
 
-/** What npm had put below that link is lost, Node with it: it goes in the package instead. */
+/** Copies Node into the package, because everything that npm installed under the link is lost. */
 function packNode() {
   const modules = join(root, 'node_modules')
   const brought = readdirSync(modules).find((name) => name.startsWith('node-linux-'))

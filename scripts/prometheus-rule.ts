@@ -3,7 +3,7 @@ import { parse, stringify } from 'yaml'
 
 const RULES = ['rules', 'rules-proxmox', 'rules-power'].map((name) => `deploy/prometheus/${name}.yml`)
 
-/** The rules that we ship in the form of the Prometheus operator, by its path in the repository. */
+/** Returns the alerting rules as a resource for the Prometheus Operator, keyed by its path in the repository. */
 export function prometheusRule(root: string): Readonly<Record<string, string>> {
   const groups = RULES.flatMap((path) => parse(readFileSync(`${root}${path}`, 'utf8')).groups)
   const rule = {

@@ -1,5 +1,5 @@
-// Brings node_modules in line with the lock file. Runs on Node 20 and newer, before anything of ours is installed,
-// so it imports nothing but Node itself.
+// This script makes node_modules match the lock file. It runs on Node 20 or newer before any dependency is installed,
+// so it imports only built-in modules.
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,10 @@ const stamp = `${root}node_modules/.lock-installed`
 const lock = readFileSync(`${root}package-lock.json`, 'utf8')
 const wanted = createHash('sha256').update(lock).update(process.arch).digest('hex')
 
-/** Where npm itself calls us (`npm install -g` of a git address), its own settings would have it install elsewhere, or less. */
+/**
+ * These flags override the settings inherited from `npm install -g` of a git URL, which would install elsewhere or omit
+ * packages.
+ */
 const HERE_AND_WHOLE = [
   '--no-global',
   `--prefix=${root}`,
@@ -39,7 +42,7 @@ function missingPrograms() {
     .map(([path]) => path.replace('node_modules/', ''))
 }
 
-/** Runs `npm ci` to its end, also where we are interrupted: nothing of it is left behind. Answers the exit code. */
+/** Runs `npm ci` and returns the exit code. It waits for npm even if interrupted, so that no process is left behind. */
 async function install() {
   console.error('Setting up: installing the locked dependencies. This is done once.')
   const npm = spawn('npm', ['ci', ...HERE_AND_WHOLE, '--ignore-scripts', '--loglevel=error'], {
@@ -51,7 +54,7 @@ async function install() {
     process.on(signal, () => {
       if (interruptedBy === undefined) console.error('\nInterrupted; npm tidies up first.')
       interruptedBy = signal
-      // Ctrl-C in a terminal reaches npm by itself.
+      // A terminal already sends Ctrl-C to npm.
       if (signal !== 'SIGINT' || !process.stdin.isTTY) npm.kill(signal)
     })
   }

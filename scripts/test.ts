@@ -27,7 +27,7 @@ const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
 
 type Ended = { readonly exitCode: number; readonly why: string }
 
-/** Runs one of our tools to its end, on this very Node. A signal to us reaches it, and we wait for its end. */
+/** Runs a development tool on this Node version, forwards signals to it, and waits until it exits. */
 function tool(name: string, args: readonly string[], env: Record<string, string> = {}): Promise<Ended> {
   if (stoppedBy) return Promise.resolve({ exitCode: 1, why: stoppedBy })
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH ?? ''}`
@@ -37,7 +37,7 @@ function tool(name: string, args: readonly string[], env: Record<string, string>
     env: { ...process.env, PATH: path, ...env },
   })
   const forward = (signal: NodeJS.Signals) => {
-    // From a terminal the whole group gets SIGINT by itself; a second one would make vitest drop everything.
+    // A terminal already sends SIGINT to the whole process group, and a second one would make vitest skip its cleanup.
     if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal)
   }
   for (const signal of signals) process.on(signal, forward)

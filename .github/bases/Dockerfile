@@ -1,4 +1,4 @@
-# What automation builds the image on, by the names of the arguments of the real Dockerfile. Nobody builds this: Dependabot
-# reads only lines such as these, and none with an argument in it.
+# This file lists the base images that CI uses, named after the arguments of the real Dockerfile. It is never built. It
+# exists because Dependabot cannot update FROM lines that contain an argument.
 FROM node:24-trixie-slim AS BUILD_BASE
 FROM debian:trixie-slim AS BASE

@@ -15,7 +15,7 @@ jobs:
   tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
-    # As in tests.yml: these tests need root and namespaces of their own.
+    # As in tests.yml, these tests need root and their own namespaces.
     container:
       image: node:24-bookworm
       options: --privileged

@@ -1,5 +1,5 @@
-# Pushes the image of the newest release. Each week it is rebuilt even if its base is the same: the packages that it adds
-# to the base get fixes, too.
+# Pushes the image of the newest release. It is rebuilt weekly even if the base image is unchanged, because the packages
+# that it adds get fixes too.
 name: Image
 
 on:
@@ -90,7 +90,7 @@ jobs:
           COMMIT: ${{ needs.release.outputs.commit }}
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
-          # The day is for those who pin: the other two move when the image is rebuilt.
+          # The dated tag is for pinning. The other two tags move when the image is rebuilt.
           docker buildx imagetools create \
             --tag "$IMAGE:${TAG#v}" --tag "$IMAGE:$COMMIT" --tag "$IMAGE:${TAG#v}-$(date --utc +%Y%m%d)" \
             "$IMAGE:$COMMIT-amd64" "$IMAGE:$COMMIT-arm64"

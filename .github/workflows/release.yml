@@ -1,4 +1,4 @@
-# A tag such as v1.2.3 makes a release: every package of that version, once the tests have passed.
+# A tag such as v1.2.3 releases all packages of that version once the tests have passed.
 name: Release
 
 on:

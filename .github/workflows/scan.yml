@@ -25,7 +25,7 @@ jobs:
           persist-credentials: false
       - uses: aquasecurity/trivy-action@ed142fd0673e97e23eac54620cfb913e5ce36c25 # v0.36.0
         env:
-          # The build puts its libraries into the program, so they stand among those for development.
+          # The build bundles its libraries into the program, so they are listed as development dependencies.
           TRIVY_INCLUDE_DEV_DEPS: 'true'
         with:
           scan-type: fs

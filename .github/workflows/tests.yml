@@ -11,14 +11,14 @@ permissions:
 
 concurrency:
   group: tests-${{ github.ref }}
-  # A change that is proposed is tested as it is now; what is on main is tested whole.
+  # A pull request is tested only at its latest commit, while runs on main are not cancelled.
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    # The Debian that is supported, as root and with namespaces of its own: many tests skip without.
+    # Tests run on the supported Debian release as root with their own namespaces, because many are skipped otherwise.
     container:
       image: node:24-bookworm
       options: --privileged

@@ -17,7 +17,7 @@ const ALERTS = { of: 'alerts', usual: 500 }
 const A_POST = 10
 const FIRST_PORT = 18_800
 
-/** Alerts behind a channel that is dead: taken in, and found again by the next process. */
+/** Measures accepting alerts while their channel is down, and restarting with those alerts queued. */
 export const growingAlerts: BenchModule = async () => {
   const sink = await ChannelServer.open(new WebhookManners())
   sink.mode = 'reset'

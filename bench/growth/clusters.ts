@@ -17,15 +17,15 @@ import { grown, once, type Sized } from './grown.ts'
 import { UPDATE_PLAN } from './update-plan.ts'
 
 const NODES = 5
-/** Of the site that is shut down in a power failure. */
+/** The number of guests per host in the power failure benchmark. */
 const GUESTS_A_HOST = 10
 const SETTLED_S = 300
-/** Before the first host goes down. */
+/** The simulated time on battery, which ends before the first host is shut down. */
 const ON_BATTERY_MS = 4 * 60_000
 
 const viewsAt = once((guests) => largeViews(NODES, guests))
 
-/** A cluster whose views are new, so that nothing that was judged before serves again. */
+/** Creates a cluster with fresh views, so that no cached evaluation is reused. */
 const clusterAt = (guests: number) => new FakeCluster(structuredClone(viewsAt(guests)))
 
 function daemonAt(guests: number): FakeDaemon {

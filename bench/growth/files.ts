@@ -11,13 +11,13 @@ import { breadcrumb } from '../../src/store/samples.ts'
 import type { BenchModule } from '../row.ts'
 import { grown, type Work } from './grown.ts'
 
-/** What many files, and large ones, cost. */
+/** Measures how the cost grows with the number and size of files. */
 export const growingFiles: BenchModule = async () => [
   await grown({ name: 'start, until the first ON is under way', of: 'breadcrumbs', usual: 1_000, prepare: start }),
   await grown({ name: 'why --journal', of: 'lines', usual: 20_000, prepare: why }),
 ]
 
-/** All breadcrumbs are read and sorted before the first is acted on; the others follow at a fixed rate. */
+/** All breadcrumbs are read and sorted before the first is acted on. The others follow at a fixed rate. */
 function start(count: number): Work {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   mkdirSync(join(directory, 'breadcrumbs'))

@@ -7,7 +7,7 @@ import type { BenchModule } from '../row.ts'
 const bin = (name: string) => fileURLToPath(new URL(`../../bin/${name}`, import.meta.url))
 const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url))
 
-/** One part of what grows with a site, in a process of its own with the small heap that the program has. */
+/** Runs one scaling benchmark in a separate process, with the same small heap as the daemon. */
 export function growing(part: 'hosts' | 'clusters' | 'alerts' | 'files'): BenchModule {
   return async () => {
     const { stdout } = await promisify(execFile)(bin('node'), [...heapFlags(), MAIN, part])
@@ -15,7 +15,7 @@ export function growing(part: 'hosts' | 'clusters' | 'alerts' | 'files'): BenchM
   }
 }
 
-/** As `bin/proxmox-watchdog` says them. */
+/** Returns the heap flags from `bin/proxmox-watchdog`. */
 function heapFlags(): readonly string[] {
   return (
     readFileSync(bin('proxmox-watchdog'), 'utf8').match(

@@ -2,34 +2,37 @@ import { collectGarbage } from '../collect.ts'
 import { medianPair, type Pair } from '../median.ts'
 import { atMost, type BenchRow } from '../row.ts'
 
-/** Ten times as much may take so many times as long; with its square it would be a hundred. */
+/** Ten times the input may take this many times as long. Quadratic growth would give a hundred. */
 const MAX_GROWTH = 15
 const TIMES = 10
 /** Pairs are measured for this long, preparation included. */
 const BUDGET_MS = 1_500
 /** A miss may be noise, so it is only reported after this many pairs. */
 const PAIRS_OF_MISS = 5
-/** Work that takes less is done several times in one measurement, so that one garbage collection does not decide it. */
+/**
+ * Work that is faster than this is repeated within one measurement, so that a single garbage collection does not
+ * dominate it.
+ */
 const MIN_MS = 40
 const REPEATS = 4
 
-/** Something that is done at a size. `prepare` makes ready for one run of it, and answers what is measured. */
+/** A benchmark that can run at different sizes. `prepare` sets up one run and returns the work to measure. */
 export type Sized = {
   readonly name: string
-  /** Of what, and how many there usually are. */
+  /** The name of what is counted, such as `hosts`. `usual` is the typical count. */
   readonly of: string
   readonly usual: number
-  /** `index` tells apart those that are prepared together. */
+  /** `index` distinguishes the runs that are prepared together. */
   readonly prepare: (size: number, index: number) => Work | Promise<Work>
 }
 
 export type Work = { readonly run: () => unknown; readonly close?: () => unknown }
 
 /**
- * How long a site of ten times the usual size takes, beside one of the usual size. In CPU time of this thread, which is the
- * one that keeps the rounds on time. One large site is measured in turn with ten usual ones, each with data of its own:
- * memory and garbage are the same then, and what is left is how the work grows. The pair with the median ratio counts: a
- * shared machine changes its speed by a third within seconds, so only runs that follow each other can be compared.
+ * Compares the time for a site of ten times the usual size with that for a usual one. It uses the CPU time of this
+ * thread, which also runs the rounds. One large site alternates with ten usual ones, each with its own data, so that
+ * memory and garbage are equal and only the growth of the work remains. The pair with the median ratio counts, because
+ * the speed of a shared machine varies by a third within seconds and only consecutive runs are comparable.
  */
 export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchRow> {
   // The first run pays for compiling the code.
@@ -48,8 +51,8 @@ export async function grown({ name, of, usual, prepare }: Sized): Promise<BenchR
 }
 
 /**
- * What the last run has made stays alive through the collection before the next. Otherwise V8 frees its hidden classes and
- * the code that was compiled for them, and one side of a pair pays for compiling it again.
+ * The objects of the last run are kept alive through the next garbage collection. Otherwise V8 would free their hidden
+ * classes and compiled code, and one side of a pair would pay for compiling it again.
  */
 const lastRun: { works?: readonly Work[] } = {}
 
@@ -65,7 +68,7 @@ async function together(prepare: Sized['prepare'], size: number, count: number):
   return (user + system) / 1_000
 }
 
-/** Made once for each size and index, of which the first ten are kept apart. */
+/** Memoizes `make` by size and by index modulo ten. */
 export function once<T>(make: (size: number, index: number) => T): (size: number, index?: number) => T {
   const known = new Map<string, T>()
   return (size, index = 0) => {

@@ -16,7 +16,7 @@ import { grown, once, type Sized } from './grown.ts'
 import { configurationOf, LargeSite, LargeSiteDaemon, textOf } from './site.ts'
 
 const HOSTS = { of: 'hosts', usual: 500 }
-/** Until each host is down, and its guards were asked a few times. */
+/** This many rounds are enough to mark each host as down and to evaluate its guards a few times. */
 const FAILED_ROUNDS = 5
 const CANVAS = { paint: painter(false), columns: 100 }
 
@@ -35,7 +35,7 @@ const deadAt = once(async (size, index) => {
   return site
 })
 
-/** What many hosts cost. */
+/** The benchmarks whose cost grows with the number of hosts. */
 const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number })[] = [
   { name: 'reading the configuration', prepare: (size) => ({ run: () => configurationOf(textFor(size)) }) },
   {
@@ -118,7 +118,7 @@ function planned(text: string): string {
 
 type Prepared = [site: LargeSite, run: () => unknown]
 
-/** With a state on disk, as each decision is written there. */
+/** Attaches an on-disk store to the site, because the daemon writes each decision to disk. */
 async function stored(make: () => Prepared | Promise<Prepared>) {
   const directory = mkdtempSync(join(tmpdir(), 'bench-growth-'))
   const [site, run] = await make()

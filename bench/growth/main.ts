@@ -1,4 +1,4 @@
-// Measures one part of what grows with a site, and prints its rows as JSON: `main.ts hosts`.
+// This program runs one scaling benchmark, as in `main.ts hosts`, and prints its rows as JSON.
 import { growingAlerts } from './alerts.ts'
 import { growingClusters } from './clusters.ts'
 import { growingFiles } from './files.ts'

@@ -22,9 +22,10 @@ const INTERVAL_MS = 30_000
 const WATTS = 80
 
 /**
- * The file of a site: half of its hosts in one cluster, the others in many small ones; each on a strip of 24 outlets, with
- * a BMC of its own to fall back on. Whatever looks at all hosts for each host, device or cluster shows here. Each `site`
- * has host names of its own: V8 keeps equal names once, and ten small sites would find them in the processor's cache.
+ * Returns the configuration of a large site. Half of the hosts are in one cluster and the rest in many small ones. Each
+ * is on a strip of 24 outlets, with its own BMC as a fallback. This exposes code that scans all hosts for each host,
+ * device or cluster. Each `site` has different host names, because V8 interns equal strings and ten small sites would
+ * otherwise benefit from the CPU cache.
  */
 export function textOf(hosts: number, site = 0): string {
   const indexes = Array.from({ length: hosts }, (_, index) => index)
@@ -65,7 +66,9 @@ const NO_DISK: Journal = { load: () => EMPTY_SNAPSHOT, commit: () => ({ ok: true
 
 const atMs = (monoMs: number): At => ({ wallMs: 1_700_000_000_000 + monoMs, bootId: 'boot', monoMs })
 
-/** The daemon's probing without a network: each probe answers at once, and the reference always lives. */
+/**
+ * Runs the daemon's probe rounds without a network. Each probe returns immediately, and the reference always responds.
+ */
 class InstantProbing {
   readonly #rounds: ProbeRounds
   #says: 'life' | 'silence' = 'life'
@@ -97,7 +100,7 @@ class InstantProbing {
   }
 }
 
-/** The site in the core: it is fed rounds and device checks, and keeps what it decides. */
+/** Feeds rounds and device checks of a large site to the core, and keeps the resulting state. */
 export class LargeSite {
   readonly #probing: InstantProbing
   #memory: Memory
@@ -132,12 +135,12 @@ export class LargeSite {
     return atMs(this.#nowMs)
   }
 
-  /** One that goes its own way from here. */
+  /** Returns an independent copy of the site. */
   copy(): LargeSite {
     return new LargeSite(this.#probing, this.state, this.#nowMs, this.#round)
   }
 
-  /** What is decided from now on is written there. */
+  /** Writes all further decisions to `journal`. */
   writeTo(journal: Journal): void {
     this.#memory = new Memory(journal, this.state)
   }
@@ -150,7 +153,7 @@ export class LargeSite {
     this.take({ kind: 'started', breadcrumbs: [] })
   }
 
-  /** As all devices answer in the first minute: together, since decisions are not quick here. */
+  /** Reports all devices in one input, as the daemon does in its first minute when decisions are slow. */
   lookAtDevices(): void {
     const looks = this.policy.devices.map(({ name: device, outlets }): DeviceLook => {
       const readings = Object.fromEntries(
@@ -169,7 +172,7 @@ export class LargeSite {
   }
 }
 
-/** The site as the API sees it. */
+/** Exposes a large site to the API. */
 export class LargeSiteDaemon extends FakeDaemon {
   constructor(site: LargeSite) {
     super(site.state)

@@ -4,7 +4,9 @@ import { realCore } from '../../test/sim/core.ts'
 import { UpdateNight } from '../../test/sim/updates/update-night.ts'
 import { once, type Sized } from './grown.ts'
 
-/** Returns the data that `updates plan` reads from three nodes with so many guests, of which every fifth is managed by HA. */
+/**
+ * Returns the data that `updates plan` reads from three nodes with `count` guests, a fifth of which are managed by HA.
+ */
 const questionAt = once((count): Question => {
   const guests = Array.from({ length: count }, (_, index) => ({
     vmid: 100 + index,

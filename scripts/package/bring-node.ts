@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } 
 import { join } from 'node:path'
 
 /**
- * The folder of the npm package that holds Node for a machine (`x64`, `arm64`), in the version that the lock file names: the
- * installed one, else it is fetched into `.cache/` and compared with the lock file.
+ * Returns the directory of the npm package that contains the locked Node version for a CPU (`x64` or `arm64`). If it is
+ * not installed, it is downloaded into `.cache/` and verified against the lock file.
  */
 export function bringNode(root: string, cpu: 'x64' | 'arm64'): string {
   const name = `node-linux-${cpu}`

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 
-/** A shell function that sets `commands` and `options` to what may follow the subcommands in its argument. */
+/** Returns a shell function that sets `commands` and `options` to the words that may follow the given subcommands. */
 function table(program: Command): string {
   const arms = (command: Command, path: string): string[] => {
     const commands = command.commands.map((sub) => sub.name())
@@ -15,7 +15,7 @@ ${arms(program, '').join('\n')}
 }`
 }
 
-/** Words of options and hosts are left to the shell's own completion of files. */
+/** Returns the bash completion script. Option values and host names fall back to the shell's file name completion. */
 export function bashCompletion(program: Command): string {
   return `# Completion of proxmox-watchdog for bash, made from its commands.
 ${table(program)}

@@ -8,7 +8,7 @@ import { bashCompletion, fishCompletion, zshCompletion } from './completion.ts'
 import { manual } from './manual.ts'
 import { stripElf } from './strip-elf.ts'
 
-/** A file of the package or a symbolic link in it, by its path from the root; the mode is 0644 unless said otherwise. */
+/** A file or symbolic link in the package, with its path from the root. The mode defaults to 0644. */
 export type PackageFile =
   | { readonly path: string; readonly content: string | Buffer; readonly mode?: number }
   | { readonly path: string; readonly link: string }
@@ -27,7 +27,7 @@ const HOME = 'usr/lib/proxmox-watchdog'
 const ANSIBLE = 'usr/share/proxmox-watchdog/ansible'
 const DOC = 'usr/share/doc/proxmox-watchdog'
 
-/** All that the package lays on the disk. */
+/** Returns all files that the package installs. */
 export function debFiles(facts: PackageFacts): PackageFile[] {
   const { root, version, date } = facts
   const read = (path: string) => readFileSync(join(root, path))
@@ -99,7 +99,9 @@ ${'='.repeat(80)}
 
 const pack = (text: string | Buffer) => gzipSync(text, { level: 9 })
 
-/** The unit that a clone uses, for where the package has its files. Without a configuration it says so and does not begin. */
+/**
+ * Adapts the systemd unit of a clone to the paths of the package. The unit refuses to start without a configuration.
+ */
 function unit(ofClone: Buffer): string {
   return ofClone
     .toString()

@@ -15,7 +15,7 @@ const plain = (text: string) =>
 const item = (term: string, text: string) => `.TP\n.B ${plain(term)}\n${plain(text)}`
 const options = (list: readonly Option[]) => list.map(({ flags, description }) => item(flags, `${description}.`))
 
-/** proxmox-watchdog(1), made from the commands; the whole of each is in its own \`--help\`. */
+/** Generates the proxmox-watchdog(1) man page from the commands. The details of each command are in its `--help`. */
 export function manual(program: Command, version: string, date: Date): string {
   const commands = program.commands.map((command) => {
     const words = command.registeredArguments.map((argument) =>

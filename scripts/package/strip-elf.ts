@@ -7,8 +7,8 @@ const NO_BITS = 8
 type Section = { readonly header: Buffer; readonly offset: number; readonly end: number; readonly isKept: boolean }
 
 /**
- * A 64-bit little-endian ELF program without its symbols and debugging data, as strip(1) makes it; in place of that because
- * it does so for any machine. What is loaded stays where it is: all else lies behind it.
+ * Removes symbols and debugging data from a 64-bit little-endian ELF program. Unlike strip(1), it works for any
+ * architecture. The loaded sections do not move, because all other sections follow them.
  */
 export function stripElf(elf: Buffer): Buffer {
   if (elf.readUInt32BE(0) !== 0x7f454c46 || elf[4] !== 2 || elf[5] !== 1)
@@ -26,7 +26,7 @@ export function stripElf(elf: Buffer): Buffer {
   if (names === undefined) throw new Error('This ELF program has no names of sections.')
   const loaded = Math.max(...sections.filter((section) => section.isKept && section !== names).map(({ end }) => end))
   const kept = sections.filter(({ isKept }) => isKept)
-  // Sections refer to others by their number.
+  // Sections refer to each other by index, so the references must be updated.
   const renumber = (old: number) => Math.max(0, kept.indexOf(sections[old] as Section))
   for (const { header } of kept) {
     header.writeUInt32LE(renumber(header.readUInt32LE(40)), 40)
@@ -44,5 +44,5 @@ export function stripElf(elf: Buffer): Buffer {
   return stripped
 }
 
-// As a program it is a filter, for the Dockerfile.
+// The Dockerfile runs this file as a filter from stdin to stdout.
 if (import.meta.main) process.stdout.write(stripElf(readFileSync(0)))

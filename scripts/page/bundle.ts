@@ -1,4 +1,4 @@
-// Makes the files of the page from src/web. Run as a program it prints them, for a watchdog that runs from a clone.
+// This file bundles the page from src/web. Run as a program, it prints the files for a watchdog that runs from a clone.
 import { hash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -7,11 +7,14 @@ import { brotliCompressSync, constants, gzipSync } from 'node:zlib'
 import { build, type OutputChunk } from 'rolldown'
 
 const WEB = join(import.meta.dirname, '../../src/web')
-/** Ten times as fast as the best, for a tenth more bytes: in a clone somebody is waiting for the page. */
+/**
+ * This level is ten times as fast as the best and produces a tenth more bytes. In a clone, the user waits for the
+ * bundling.
+ */
 const QUICK_BROTLI = 9
 
 export type BundledPage = {
-  /** By path: each file, and beside those that are text `PATH.gz` and `PATH.br`. */
+  /** The files by path. Each text file also has `PATH.gz` and `PATH.br` versions. */
   readonly files: ReadonlyMap<string, Buffer>
   readonly chunks: readonly OutputChunk[]
   /** The scripts that every visit loads; the others come on demand. */
@@ -26,7 +29,8 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
     write: false,
     preserveEntrySignatures: false,
     transform: { target: 'es2022' },
-    // The bundler would leave such an import to the browser, and the page would stay blank.
+    // An unresolved import is an error, because the bundler would leave it to the browser and the page would stay
+    // blank.
     onLog: (level, log, handle) => handle(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log),
     output: {
       minify: true,
@@ -58,7 +62,7 @@ export async function bundlePage(brotliQuality: number = constants.BROTLI_MAX_QU
   return { files, chunks, firstScripts: [entry.fileName, ...entry.imports] }
 }
 
-/** With its imports in place: each would cost a phone one more round trip before the first paint. */
+/** Returns a style sheet with its imports inlined, because each would add a round trip before the first paint. */
 function styleSheet(file: string): string {
   return readFileSync(file, 'utf8').replace(/^@import ["']([^"']+)["'];$/gm, (_, imported: string) => {
     return styleSheet(createRequire(file).resolve(imported))

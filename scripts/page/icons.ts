@@ -1,11 +1,11 @@
-// Draws the app's icons from icon.svg, for phones that take no SVG: `bin/node scripts/page/icons.ts`.
+// `bin/node scripts/page/icons.ts` renders PNG icons from icon.svg, for phones that do not support SVG icons.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { launchBrowser } from '../../test/page/browser.ts'
 
 const STATIC = join(import.meta.dirname, '../../src/web/static')
 
-// With square corners: a phone cuts an icon to its own shape.
+// The corners are made square, because a phone applies its own mask to an icon.
 const svg = readFileSync(join(STATIC, 'icon.svg'), 'utf8').replace(/ rx="\d+"/, '')
 await using browser = await launchBrowser()
 for (const size of [192, 512]) {

@@ -1,4 +1,4 @@
-// `npm run pictures`: the three pictures of the page in docs/pictures/, taken of the lab.
+// `npm run pictures` takes the three screenshots in docs/pictures/, using the lab.
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { launchBrowser, openTab, SCREENS } from '../../test/page/browser.ts'

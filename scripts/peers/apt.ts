@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 export type Ran = { readonly ok: boolean; readonly stdout: string; readonly stderr: string }
 
-/** Runs a program to its end. Never rejects: a program that cannot be started is a failure with its reason in `stderr`. */
+/** Runs a program until it exits. It never rejects, and reports a failure to start in `stderr`. */
 export function run(
   command: string,
   args: readonly string[],
@@ -23,8 +23,8 @@ export function run(
 }
 
 /**
- * apt as a library of packages only: it resolves and downloads, and changes nothing on the machine. Its caches are our
- * own, and where the system has no package lists (a container) or stale ones, so are the lists.
+ * Uses apt only to resolve and download packages, without changing the system. It has private caches, and also private
+ * package lists if those of the system are stale or missing, as in a container.
  */
 export class Apt {
   readonly #dir: string
@@ -41,13 +41,16 @@ export class Apt {
     return hasLists('/var/lib/apt/lists')
   }
 
-  /** Fetches package lists into our own folder, once a run. One source failing is no matter while another answers. */
+  /** Fetches private package lists, once per run. It succeeds if at least one source responds. */
   updateOwnLists(): Promise<boolean> {
     this.#update ??= this.#run('own', ['update', '-qq']).then(() => hasLists(join(this.#dir, 'lists')))
     return this.#update
   }
 
-  /** The packages to unpack for `packages`: these and what they need that is not installed here, or by dpkg's file `status`. */
+  /**
+   * Returns those of `packages` and their dependencies that are not installed, according to the system or the dpkg
+   * `status` file.
+   */
   async missing(
     lists: 'system' | 'own',
     packages: readonly string[],
@@ -73,9 +76,9 @@ export class Apt {
 
   #run(lists: 'system' | 'own', args: readonly string[], cwd?: string): Promise<Ran> {
     const options = ['Acquire::http::Timeout=15', 'Acquire::https::Timeout=15', 'Acquire::Retries=1']
-    // As root, apt downloads as a user of its own, who may not write into this folder.
+    // When run as root, apt downloads as its own user, who cannot write to this directory.
     options.push('APT::Sandbox::User=root', `Dir::Cache=${this.#dir}/cache`)
-    // Containers turn these off, and each call then spends seconds on reading the lists again.
+    // Container images disable these caches, which makes each call spend seconds on reading the lists again.
     options.push('Dir::Cache::pkgcache=pkgcache.bin', 'Dir::Cache::srcpkgcache=srcpkgcache.bin')
     if (lists === 'own') options.push(`Dir::State::lists=${this.#dir}/lists`)
     const env = { ...process.env, LC_ALL: 'C', DEBIAN_FRONTEND: 'noninteractive' }

@@ -2,20 +2,20 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync
 import { join } from 'node:path'
 import { run } from './apt.ts'
 
-/** While it installs: nothing waits for the disk, and what only people read is left out. */
+/** These settings speed up the installation by skipping fsync, documentation and translations. */
 const DPKG_SETTINGS = `force-unsafe-io
 path-exclude /usr/share/doc/*
 path-exclude /usr/share/locale/*
 path-exclude /usr/share/man/*
 `
 
-/** Nothing that it starts or mounts outlives it, and it has no network. */
+/** These namespaces cut off the network and ensure that no process or mount outlives the installation. */
 const APART = ['--mount', '--pid', '--fork', '--kill-child', '--net', '--uts', '--ipc']
 
 /**
- * Makes `root`, an installed Debian with its dpkg database, of the packages in the folder `work`; debootstrap is one of them.
- * It gets them as the archive that its `--make-tarball` writes: to search the lists of all of Debian, and check again
- * what apt has checked, takes it longer than the installation.
+ * Installs Debian with its dpkg database into `root`, from the packages in `work`, which include debootstrap. They are
+ * passed as a `--make-tarball` archive, because searching Debian's lists and repeating apt's checks would take
+ * debootstrap longer than the installation.
  */
 export async function debootstrap(
   work: string,
@@ -44,7 +44,7 @@ export async function debootstrap(
     { signal, timeout: 0, env: { ...process.env, DEBOOTSTRAP_DIR: share, LC_ALL: 'C.UTF-8' } },
   )
   if (!ran.ok) return { reason: `debootstrap: ${(ran.stderr || ran.stdout).trim().split('\n').at(-1)}` }
-  // Of this machine, or of no use any more.
+  // These files are specific to this machine or no longer needed.
   for (const path of ['etc/dpkg/dpkg.cfg.d/making', 'etc/resolv.conf', 'etc/machine-id', 'var/cache/apt', 'dev']) {
     rmSync(join(root, path), { recursive: true, force: true })
   }
@@ -71,7 +71,7 @@ chroot . sh -c 'apt-get install -qq --no-install-recommends -o Dpkg::Use-Pty=0 /
 rm -f etc/dpkg/dpkg.cfg.d/making usr/sbin/policy-rc.d etc/ssh/ssh_host_* var/lib/dbus/machine-id
 `
 
-/** Makes `root` a copy of the installed Debian `base`, with the packages in the folder `work` installed as well. */
+/** Copies the installed Debian `base` to `root`, and installs the packages in `work` there. */
 export async function extendRoot(
   base: string,
   work: string,

@@ -1,35 +1,44 @@
-/** How one independent program that tests talk to is had from Debian packages. */
+/** Describes how to get one third-party program for the tests from Debian packages. */
 export type Recipe = {
-  /** The program's name: also its key in `peers.json`. */
+  /** The name of the program, which is also its key in `peers.json`. */
   readonly name: string
-  /** Other programs of the same packages, each with a key of its own. */
+  /** Other programs from the same packages, each of which gets its own key. */
   readonly also?: readonly string[]
-  /** Unpacked with every dependency that the system lacks. The first group that apt knows is taken. */
+  /**
+   * Alternative groups of packages. The first group that apt knows is unpacked, with all dependencies that the system
+   * lacks.
+   */
   readonly packages: readonly (readonly string[])[]
-  /** Unpacked without dependencies: what these declare is much more than the one program needs. */
+  /** The packages to unpack without their dependencies, most of which the program does not need. */
   readonly bare?: readonly string[]
-  /** Of `packages` and their dependencies, only those whose names start with this: a kernel's name changes with each update. */
+  /**
+   * Restricts `packages` and their dependencies to names with this prefix. A kernel's full name changes with each
+   * update.
+   */
   readonly only?: string
-  /** Glob patterns of what is deleted after unpacking, because it is large and no test needs it. */
+  /** Glob patterns of large files that no test needs. They are deleted after unpacking. */
   readonly without?: readonly string[]
-  /** Installed by debootstrap with every package that it needs: a root that a test can live in, `.cache/peers/NAME/root`. */
+  /** Installs a complete root file system with debootstrap into `.cache/peers/NAME/root`, in which tests can run. */
   readonly ownRoot?: true
-  /** Its root starts as a copy of this earlier recipe's, which is much quicker than a second debootstrap. */
+  /** The name of an earlier recipe whose root is copied as a base, which is much faster than a second debootstrap. */
   readonly basedOn?: string
-  /** Even where another is installed: the oldest that people have is wanted, or several that fit together. */
+  /**
+   * Unpacks the program even if it is installed, to get the oldest version in common use or a set of matching versions.
+   */
   readonly alwaysUnpacked?: true
-  /** Its scripts are Python: run with the distribution's own interpreter, for which the packages are built. */
+  /** Runs the program with the distribution's Python interpreter, for which its packages are built. */
   readonly python?: true
-  /** It draws text: it sees the fonts of its packages and no others, so that a page looks the same everywhere. */
+  /** Restricts the program to the fonts in its packages, so that a page looks the same on every machine. */
   readonly fonts?: true
-  /** Run once after unpacking; its output must match, or the peer counts as missing. */
+  /** A command that runs once after unpacking. The program counts as missing unless the output matches. */
   readonly check: { readonly args: readonly string[]; readonly says: RegExp }
 }
 
 const DEBIAN = ['apt', '?essential', 'systemd', 'systemd-sysv', 'sudo', 'procps', 'libstdc++6', 'fping', 'iputils-ping']
 
 export const RECIPES: readonly Recipe[] = [
-  // A real ping of ourselves: unpacked, they lack the capability that lets an ordinary user open their socket.
+  // These checks really ping loopback, because the unpacked programs lack the capability that lets ordinary users open
+  // a raw socket.
   { name: 'fping', packages: [['fping']], check: { args: ['-c1', '127.0.0.1'], says: /1\/1\/0%/ } },
   { name: 'ping', packages: [['iputils-ping']], check: { args: ['-c1', '127.0.0.1'], says: /1 received/ } },
   { name: 'ip', packages: [['iproute2']], check: { args: ['-V'], says: /iproute2/ } },
@@ -41,12 +50,12 @@ export const RECIPES: readonly Recipe[] = [
       ['fence-agents-ipmilan', 'python3-pexpect', 'python3-pycurl'],
       ['python3-pexpect', 'python3-pycurl'],
     ],
-    // In Debian 12 one package holds all agents and asks for the client libraries of every cloud.
+    // In Debian 12, one package contains all agents and depends on the client libraries of every cloud.
     bare: ['fence-agents'],
     python: true,
     check: { args: ['-o', 'metadata'], says: /<resource-agent name="fence_ipmilan"/ },
   },
-  // The agents for rack PDUs, the Net-SNMP programs that they run, and an snmpd that plays the PDU.
+  // These are the fence agents for rack PDUs, the Net-SNMP programs that they run, and an snmpd that acts as the PDU.
   {
     name: 'fence_apc_snmp',
     also: ['fence_eaton_snmp'],
@@ -66,7 +75,7 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--version'], says: /NET-SNMP version/ },
   },
-  // The web pages of these, which their dependencies are for, are not what tests look at.
+  // The dependencies of these packages are only for their web interfaces, which the tests do not use.
   {
     name: 'prometheus',
     also: ['promtool'],
@@ -89,11 +98,11 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--version'], says: /^etcd Version: 3/ },
   },
-  // A Debian with systemd, on which tests install the program as its owner would.
+  // Tests install the program on this Debian with systemd, as a user would.
   {
     name: 'systemctl',
     packages: [
-      // Debian 12 asks for a sign that its /usr is merged; later ones have no such package.
+      // Debian 12 requires this marker package for a merged /usr. Later releases do not have it.
       [...DEBIAN, 'usr-is-merged'],
       DEBIAN,
     ],
@@ -101,7 +110,7 @@ export const RECIPES: readonly Recipe[] = [
     ownRoot: true,
     check: { args: ['--version'], says: /^systemd \d/ },
   },
-  // The same with what a Proxmox host or a guest has: tests log in to it, update it and reboot it.
+  // This root adds the software of a Proxmox host or guest. Tests log in to it, update it and reboot it.
   {
     name: 'apt-get',
     packages: [['openssh-server', 'dbus', 'python3', 'python3-apt', 'curl', 'iproute2', 'ifupdown2']],
@@ -124,7 +133,7 @@ export const RECIPES: readonly Recipe[] = [
     check: { args: ['--version'], says: /ansible-playbook \[core/ },
   },
   { name: 'shellcheck', packages: [['shellcheck']], check: { args: ['--version'], says: /ShellCheck/ } },
-  // What a container image is built, kept and run by.
+  // These tools build, store and run container images.
   {
     name: 'podman',
     also: ['buildah', 'skopeo', 'docker-registry', 'conmon', 'runc'],
@@ -140,7 +149,7 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--version'], says: /QEMU emulator version/ },
   },
-  // What QEMU boots: Debian's kernel with its modules, and a static busybox as all of userland.
+  // QEMU boots Debian's kernel and modules, with a static busybox as the whole userland.
   {
     name: 'busybox',
     packages: [['linux-image-amd64']],
@@ -150,7 +159,8 @@ export const RECIPES: readonly Recipe[] = [
     alwaysUnpacked: true,
     check: { args: ['--help'], says: /BusyBox v/ },
   },
-  // What decides whether a host boots. Tests lay these over the root of `apt-get`, which has their other libraries.
+  // These packages determine whether a host boots. Tests overlay them on the root of `apt-get`, which has their other
+  // libraries.
   {
     name: 'grub-editenv',
     packages: [['libdevmapper1.02.1']],
@@ -170,9 +180,10 @@ export const RECIPES: readonly Recipe[] = [
     check: { args: ['--version'], says: /\(GRUB\)/ },
   },
   { name: 'sshd', packages: [['openssh-server']], check: { args: ['-?'], says: /OpenSSH_/ } },
-  // upsd of Debian keeps its certificate in a database of NSS.
+  // Debian's upsd keeps its certificate in an NSS database.
   { name: 'certutil', packages: [['libnss3-tools']], check: { args: ['-H'], says: /certutil/ } },
-  // Its scripts start services; the programs themselves ask for nothing but their libraries.
+  // These packages are only unpacked, because their install scripts start services. The programs need only their
+  // libraries.
   {
     name: 'upsd',
     also: ['dummy-ups', 'upsmon', 'upsc', 'upsrw', 'upscmd'],
@@ -182,7 +193,8 @@ export const RECIPES: readonly Recipe[] = [
   },
   {
     name: 'chromium',
-    // What the program reads from its own folder is in chromium-common, which the system may have already.
+    // Chromium reads files of chromium-common from its own directory, so that package is unpacked even if the system
+    // has it.
     packages: [['chromium']],
     bare: ['chromium-common', 'fonts-roboto-unhinted', 'fonts-dejavu-core'],
     fonts: true,

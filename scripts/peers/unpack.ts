@@ -19,10 +19,11 @@ import type { Recipe } from './recipes.ts'
 
 export type Found = { readonly path: string } | { readonly reason: string }
 
-// What a package keeps of itself in a folder of its own goes before the scripts of the same names.
+// The private directories of packages come first, so that real binaries are preferred over wrapper scripts of the same
+// name.
 const PROGRAM_DIRS = ['lib/nut', 'usr/lib/chromium', 'usr/bin', 'usr/sbin', 'bin', 'sbin', 'usr/libexec']
 
-/** Roboto, as on an Android phone, and DejaVu for the signs that it lacks. */
+/** Pages use Roboto, as on an Android phone, and DejaVu for the symbols that Roboto lacks. */
 const FONTS_CONF = `<fontconfig>
   <dir prefix="relative">usr/share/fonts</dir>
   <cachedir prefix="xdg">fontconfig</cachedir>
@@ -32,8 +33,9 @@ const FONTS_CONF = `<fontconfig>
 `
 
 /**
- * Unpacks one peer into `cache/NAME/`; a small wrapper `cache/NAME/run/PROGRAM` points each program at its own libraries. Nothing
- * outside `cache` is changed. Quick where it is there already: a stamp shows whether the recipe and the system are the same.
+ * Unpacks one peer into `cache/NAME/`, with a wrapper `cache/NAME/run/PROGRAM` that points each program at its own
+ * libraries. Nothing outside `cache` is changed. The work is skipped if a stamp shows that the recipe and the system
+ * are unchanged.
  */
 export async function unpack(
   recipe: Recipe,
@@ -58,14 +60,14 @@ export async function unpack(
     const fetched = await fetchDebs(recipe, apt, work)
     if (fetched) return fetched
     const made = await assemble(recipe, work, signal)
-    // Kept too, so that what cannot run here is not downloaded again each time.
+    // Failures are cached too, so that a program that cannot run here is not downloaded again each time.
     if (made) writeFileSync(join(work, 'broken'), made.reason)
     writeFileSync(join(work, 'stamp'), stamp)
     rmSync(home, { recursive: true, force: true })
     renameSync(work, home)
     return made ?? { path: wrapper }
   } catch (error) {
-    // Another run may have put it there while we were at it.
+    // A concurrent run may have unpacked the program in the meantime.
     if (existsSync(wrapper)) return { path: wrapper }
     return { reason: `${recipe.name} could not be unpacked: ${(error as Error).message}` }
   } finally {
@@ -73,7 +75,7 @@ export async function unpack(
   }
 }
 
-/** Downloads the packages, by the system's lists if it has any, else (or where these are stale) by our own. */
+/** Downloads the packages using the system's package lists, or private lists if those are missing or stale. */
 async function fetchDebs(recipe: Recipe, apt: Apt, into: string): Promise<{ reason: string } | null> {
   let reason = 'apt has no package lists'
   const base = baseRoot(recipe, into)
@@ -88,7 +90,7 @@ async function fetchDebs(recipe: Recipe, apt: Apt, into: string): Promise<{ reas
         reason = wanted.reason
         continue
       }
-      // The first of the group even if it is installed: the program may be wanted all the same (`PEERS_UNPACK=1`).
+      // The first package of the group is downloaded even if it is installed, as `PEERS_UNPACK=1` requires.
       const first = group.slice(0, 1).filter((name) => !wanted.some((known) => known.startsWith(`${name}=`)))
       const failed = await apt.download(lists, [...first, ...wanted, ...(recipe.bare ?? [])], into)
       if (!failed) return null
@@ -126,7 +128,7 @@ async function assemble(recipe: Recipe, work: string, signal: AbortSignal): Prom
   return { reason: `${recipe.name} was unpacked but does not run here: ${lines.at(-1)}` }
 }
 
-/** Lays the files of all packages in the folder `work` into `root`; their own scripts are not run. */
+/** Extracts all packages in `work` into `root` without running their maintainer scripts. */
 async function extract(work: string, root: string, signal: AbortSignal): Promise<{ reason: string } | null> {
   for (const deb of readdirSync(work).filter((name) => name.endsWith('.deb'))) {
     const ran = await run('dpkg-deb', ['-x', join(work, deb), root], { signal })
@@ -136,12 +138,12 @@ async function extract(work: string, root: string, signal: AbortSignal): Promise
   return null
 }
 
-/** It finds its folder by its own place, so that the whole checkout can be moved. */
+/** Returns a wrapper script that uses paths relative to itself, so that the checkout can be moved. */
 function wrapperScript(recipe: Recipe, program: string, root: string): string {
   const libraries = ['usr/lib', 'lib'].flatMap((dir) => {
     const folders = existsSync(join(root, dir)) ? readdirSync(join(root, dir)) : []
     const native = folders.filter((name) => name.includes('-linux-gnu'))
-    // libpulse looks for a part of itself by an absolute path.
+    // libpulse loads one of its own libraries from an absolute path.
     const pulse = native.map((name) => join(name, 'pulseaudio')).filter((name) => existsSync(join(root, dir, name)))
     return [...native, ...pulse, ''].map((name) => join('$root', dir, name).replace(/\/$/, ''))
   })
@@ -166,7 +168,7 @@ function wrapperScript(recipe: Recipe, program: string, root: string): string {
 }
 
 function stampOf(recipe: Recipe): string {
-  // What root may do (open a raw socket) another user may not.
+  // The result depends on the user, because only root can open a raw socket.
   const user = process.getuid?.() === 0 ? 'root' : 'user'
   const inputs = [JSON.stringify(recipe), recipe.check.says.source, process.arch, read('/etc/os-release'), user]
   return createHash('sha256').update(inputs.join('\n')).digest('hex')

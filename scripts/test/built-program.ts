@@ -6,7 +6,10 @@ import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/** Builds the program into a folder that lasts as long as this process. Without `src/` beside it, or that would be run. */
+/**
+ * Builds the program into a directory that is removed on exit. It has no `src/`, which the launcher would otherwise
+ * prefer.
+ */
 export function buildProgram(): string {
   const home = mkdtempSync(join(tmpdir(), 'watchdog-built-'))
   process.once('exit', () => rmSync(home, { recursive: true, force: true }))

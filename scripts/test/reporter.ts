@@ -7,8 +7,8 @@ type ConsoleLog = Parameters<NonNullable<Reporter['onUserConsoleLog']>>[0]
 const PROGRESS_EVERY_MS = 15_000
 
 /**
- * Prints the progress of the run, and records its results for the closing lines. A test that cannot run here says why by `context.skip(note)`
- * or, where a whole `describe` is skipped, by a console warning of its file that begins with "skipped".
+ * Prints the progress of the run and records its results for the summary. A skipped test gives its reason with
+ * `context.skip(note)`. If a whole `describe` is skipped, its file prints a console warning that starts with "skipped".
  */
 export default class SummaryReporter implements Reporter {
   readonly #warnings = new Map<string, string[]>()
@@ -45,7 +45,7 @@ export default class SummaryReporter implements Reporter {
     const skipped: Named[] = []
     let passed = 0
     for (const module of modules) {
-      // A file that cannot be loaded, or a set-up hook that failed: its tests were not even counted.
+      // If a file cannot be loaded or a setup hook fails, its tests are not counted, so the error is reported instead.
       const hooks = [...module.children.allSuites()].flatMap((suite) => {
         return suite
           .errors()

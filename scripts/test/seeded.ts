@@ -1,4 +1,4 @@
-// A run never fails by chance. FAST_CHECK_SEED=random looks further.
+// Property tests use a fixed seed, so that a run never fails by chance. Set FAST_CHECK_SEED=random to try other inputs.
 import fc from 'fast-check'
 
 const { FAST_CHECK_SEED = '20250601' } = process.env

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
 
-// Vitest does not say which file wrote a warning while it was being loaded, and the reporter needs to know.
+// The reporter needs to know which file printed a warning while it was loading, but Vitest does not pass that on.
 console.warn = (text, ...rest) =>
   console.error(/^\W*skip/i.test(String(text)) ? `${text}\n  in ${expect.getState().testPath}` : text, ...rest)

@@ -1,16 +1,16 @@
 export type Named = { readonly name: string; readonly why: string }
 
-/** What came of a test run. Skipped tests are listed with their reason; failed ones by name. */
+/** The results of a test run, including the names and reasons of failed and skipped tests. */
 export type Summary = {
   readonly passed: number
   readonly failed: readonly Named[]
   readonly skipped: readonly Named[]
 }
 
-/** Passed to the reporter, which lives in another process: where it writes the summary. */
+/** The environment variable that tells the reporter, which runs in another process, where to write the summary. */
 export const SUMMARY_FILE = 'TEST_SUMMARY_FILE'
 
-/** The closing lines of `npm test`: what failed, what was skipped and why, and the counts alone on the last line. */
+/** Returns the summary of `npm test`, which lists the skipped and failed tests and ends with a line of counts. */
 export function closingLines(summary: Summary): string[] {
   const lines: string[] = ['']
   for (const [why, [first, ...others]] of Map.groupBy(summary.skipped, ({ why }) => why)) {

@@ -32,5 +32,5 @@ runs:
         image-ref: ${{ inputs.image }}
         severity: HIGH,CRITICAL
         exit-code: '1'
-        # Debian always has some without a fix: no build can be without them.
+        # Debian always has some vulnerabilities without a fix, which no build can avoid.
         ignore-unfixed: 'true'

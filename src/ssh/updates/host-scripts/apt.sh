@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# What an upgrade would do. Output formats: apt 2.6, dpkg 1.21.
+# These functions find out what an upgrade would do. They parse the output of apt 2.6 and dpkg 1.21.
 
-# Asks about dpkg's locks without taking them, which could make a starting dpkg fail.
+# Checks dpkg's locks without taking them, because that could make a starting dpkg fail.
 dpkg_locked() {
   perl -MFcntl -e 'for (@ARGV) {
     open(my $file, "<", $_) or next;
@@ -10,11 +10,11 @@ dpkg_locked() {
   } exit 1' /var/lib/dpkg/lock-frontend /var/lib/dpkg/lock
 }
 
-# Old kernels stay, whatever apt.conf says about removing unused packages.
+# Old kernels are kept, even if apt.conf asks to remove unused packages.
 APT='apt-get -q -y -o APT::Get::AutomaticRemove=false -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0
   -o Acquire::Retries=1 -o Acquire::http::Timeout=30 -o Acquire::https::Timeout=30'
 
-# Runs apt-get, which must not start dpkg, until the time in $deadline.
+# Runs apt-get and stops it at $deadline. The command must not start dpkg.
 apt_until_deadline() {
   left=$((deadline - $(date +%s)))
   # shellcheck disable=SC2086
@@ -33,7 +33,7 @@ refresh_lists() {
   done
 }
 
-# Reads a simulation. A package also counts where a point release has since overtaken its security fix.
+# Filters a simulation for packages with security fixes, including fixes that a point release has since superseded.
 with_security_fixes() {
   installed=$(sed -n 's/^Inst \([^ ]*\) \[\([^]]*\)\].*/\1 \2/p')
   { echo "$installed"; echo "$installed" | cut -d ' ' -f 1 | xargs -r apt-cache madison; } |
@@ -43,7 +43,7 @@ with_security_fixes() {
     done | sort -u
 }
 
-# Sets $request, the arguments of apt-get, and its $simulation. $1: `all` or `security`.
+# Sets $request to the arguments of apt-get, and $simulation to its simulated output. $1 is `all` or `security`.
 # shellcheck disable=SC2086
 simulate() {
   request=dist-upgrade
@@ -55,7 +55,7 @@ simulate() {
 
 simulated() { printf '%s\n' "$simulation"; }
 
-# What must never happen unattended. Both usually come of a wrong or missing source.
+# Reports the changes that must never happen unattended. They are usually caused by a wrong or missing apt source.
 hazards() {
   simulated | awk -v kernel="$(uname -r)" '
     /^(Remv|Purg) / && ($2 ~ /^(proxmox-ve|pve-manager|openssh-server|ifupdown2)$/ ||
@@ -63,7 +63,7 @@ hazards() {
     /^Inst (pve-manager|base-files) \[/ && int(substr($3, 2)) != int(substr($4, 2)) { print "hazard release", $2 }'
 }
 
-# Packages that take effect only with a reboot. A new kernel is found by asking the boot loader instead.
+# Lists the packages that take effect only after a reboot. A new kernel is detected from the boot loader instead.
 needing_reboot() {
   simulated | awk -v kernel="$(uname -r)" '/^Inst / && ($2 ~ /-(dkms|microcode)$|^dbus$/ ||
     $2 ~ /^((proxmox|pve)-kernel|linux-image)-/ && index($2, kernel)) { print $2 }'
@@ -75,7 +75,7 @@ report_space() {
   done
 }
 
-# Interfaces in the network configuration whose names the kernel and udev make up anew at each boot.
+# Lists the configured interfaces whose names the kernel and udev assign again at each boot.
 unpinned_interfaces() {
   sed 's/#.*//' /etc/network/interfaces 2>/dev/null | grep -Eow '(en[ops]|eth)[0-9][a-z0-9]*' | sort -u |
     while read -r name; do
@@ -83,7 +83,7 @@ unpinned_interfaces() {
     done
 }
 
-# $1: `all` or `security`. $2: seconds that `apt-get update` may take.
+# Reports the pending upgrade. $1 is `all` or `security`, and $2 is the timeout of `apt-get update` in seconds.
 check() {
   deadline=$(($(date +%s) + $2))
   if ! simulation=$(refresh_lists); then

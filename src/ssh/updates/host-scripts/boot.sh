@@ -1,16 +1,17 @@
 # shellcheck shell=sh
-# Trying a kernel once. Files and entry names: proxmox-kernel-helper 9.2.0 (proxmox-boot-tool, zz-proxmox-boot).
-# Its `pin --next-boot` is of no use here: a service removes that pin after a good start, so a kernel that hangs would
-# be booted again and again.
+# These functions boot a kernel once as a trial. File and entry names follow proxmox-kernel-helper 9.2.0
+# (proxmox-boot-tool, zz-proxmox-boot). Its `pin --next-boot` is not usable, because a service removes that pin only
+# after a successful boot, so a kernel that hangs would be booted again and again.
 
 PIN=/etc/kernel/proxmox-boot-pin
 NEXT_BOOT_PIN=/etc/kernel/next-boot-pin
 ESP_LIST=/etc/kernel/proxmox-boot-uuids
 EFI_VARIABLES=/sys/firmware/efi/efivars
-# One line: the fallback, the owner's pin, and the kernel that the owner had chosen by any means, separated by colons.
+# This file has one line of colon-separated fields: the fallback, the owner's pin, and the kernel that the owner had
+# chosen by any means.
 TRIAL=$STATE/kernel-trial
 
-# Four bytes of attributes, then UTF-16. efivarfs cannot seek, so tail reads a pipe.
+# An EFI variable has four bytes of attributes followed by UTF-16. efivarfs cannot seek, so tail reads from a pipe.
 # shellcheck disable=SC2002
 loader_variable() {
   cat "$EFI_VARIABLES/$1-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f" 2>/dev/null | tail -c +5 | tr -d '\0'
@@ -23,13 +24,13 @@ loader() {
   esac
 }
 
-# Whether the pin is ours. It becomes the owner's when they pin again, even the same kernel.
+# Succeeds if the watchdog set the pin. The pin becomes the owner's if they pin again, even to the same kernel.
 in_trial() {
   [ -s "$TRIAL" ] && IFS=: read -r fallback owners_pin chosen <"$TRIAL" &&
     [ "$(first_line "$PIN")" = "$fallback" ] && [ -z "$(find "$PIN" -newer "$TRIAL.pinned" 2>/dev/null)" ]
 }
 
-# The kernel that the owner prefers to the newest, if any.
+# Prints the kernel that the owner prefers to the newest one, if any.
 owners_choice() {
   saved=$(loader_variable LoaderEntryDefault | sed 's/^proxmox-//; s/\.conf$//')
   if [ -f "/boot/vmlinuz-$saved" ] && [ "$(loader)" = systemd-boot ]; then
@@ -98,7 +99,7 @@ why_not_systemd_boot() {
   fi
 }
 
-# Calls a function with each folder that the firmware might boot from. Like Proxmox, skips disks that are gone.
+# Calls a function for each directory that the firmware might boot from. Like Proxmox, it skips missing disks.
 on_boot_partitions() {
   [ -s "$ESP_LIST" ] || { "$1" /boot; return; }
   must mkdir -p "$RUN/esp"
@@ -115,7 +116,7 @@ on_boot_partitions() {
   [ "$found" = yes ] || refuse "no boot partition was found, see 'proxmox-boot-tool status'"
 }
 
-# $1: a kernel, or nothing for the newest.
+# Pins the kernel $1, or removes the pin if $1 is empty so that the newest kernel boots.
 set_pin() {
   once=$(first_line "$NEXT_BOOT_PIN")
   if [ -n "$1" ]; then must proxmox-boot-tool kernel pin "$1"; else must proxmox-boot-tool kernel unpin; fi
@@ -141,7 +142,7 @@ arm_grub() {
   [ "$(grub_kernel "$1/grub")" = "$new" ] || not_taken "$new for the next boot"
 }
 
-# `proxmox-boot-tool refresh` succeeds even where it had to skip a partition or a kernel.
+# Verifies the boot entries, because `proxmox-boot-tool refresh` succeeds even if it skips a partition or a kernel.
 verify_entries() {
   grep -qsxF "default proxmox-$old.conf" "$1/loader/loader.conf" || not_taken "$old as its default"
   for kernel in "$old" "$new"; do
@@ -166,14 +167,14 @@ disarm() {
   elif [ -n "$(loader_variable LoaderEntryOneShot)" ]; then
     must bootctl set-oneshot ''
   fi
-  # A pin that is not ours is set again: an earlier attempt may have stopped before it reached the boot loader.
+  # The owner's pin is set again, because an earlier attempt may have stopped before it reached the boot loader.
   in_trial || owners_pin=$(first_line "$PIN")
   set_pin "$owners_pin"
   must rm -f "$TRIAL" "$TRIAL.pinned"
   must sync -f "$STATE" /etc/kernel /boot
 }
 
-# $1: the kernel to boot once. $2: the one to boot after that.
+# Boots the kernel $1 once, and the kernel $2 after that.
 try_kernel() {
   new=$1 old=$2
   take_turn
@@ -183,7 +184,7 @@ try_kernel() {
   for file in "vmlinuz-$new" "initrd.img-$new" "vmlinuz-$old" "initrd.img-$old"; do
     [ -s "/boot/$file" ] || refuse "/boot/$file is missing"
   done
-  # If this fails, the fallback of an earlier trial stays: the newest kernel may be one that hung.
+  # If this fails, the fallback of an earlier trial is kept, because the newest kernel may be one that hung.
   if in_trial; then undo=true; else undo=disarm owners_pin=$(first_line "$PIN") chosen=$(owners_choice); fi
   must mkdir -p "$STATE"
   echo "$old:$owners_pin:$chosen" >"$TRIAL.new" || refuse "cannot write to $STATE"
@@ -200,16 +201,17 @@ end_trial() {
   disarm
 }
 
-# $1: the boot that is to end.
+# Reboots the host if its boot ID is still $1.
 reboot_from() {
   [ "$(cat /proc/sys/kernel/random/boot_id)" = "$1" ] || return 0
-  # It may be powering off for a UPS, which must not become a reboot.
+  # The host may be powering off because of a UPS, and that must not turn into a reboot.
   [ "$(systemctl is-system-running)" != stopping ] || return 0
   take_turn
   packages_busy && refuse 'apt or dpkg is running'
-  # Should the shutdown hang, the power is cut. A plain `sync` would itself hang on a dead NFS mount.
+  # Power is cut if the shutdown hangs, so data is synced first. A plain `sync` would hang on a dead NFS mount.
   must sync -f / /boot /var
-  # Not `reboot`, which molly-guard replaces. Newer versions of systemd may otherwise bypass the boot loader.
+  # `reboot` is avoided because molly-guard replaces it. These variables keep newer systemd from bypassing the boot
+  # loader.
   export SYSTEMCTL_SKIP_AUTO_KEXEC=1 SYSTEMCTL_SKIP_AUTO_SOFT_REBOOT=1
   must systemctl --no-block reboot
 }

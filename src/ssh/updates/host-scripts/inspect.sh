@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Reads what facts.ts judges. Changes nothing.
+# These functions collect the data that facts.ts evaluates. They change nothing.
 
 report_units() {
   systemctl show -p Id,UnitFileState,ActiveState pve-cluster corosync pvedaemon pveproxy pvestatd pve-ha-lrm pve-ha-crm \
@@ -12,7 +12,7 @@ report_units() {
 }
 
 report_packages() {
-  # The states that `dpkg --audit` reports, in a form made for programs.
+  # This gives the states that `dpkg --audit` reports, in a machine-readable form.
   packages=$(dpkg-query -W -f '${Status} ${Package}\n') || refuse "dpkg cannot read its database, see 'dpkg --audit'"
   echo "$packages" | awk '$1 == "hold" { print "held", $4 }
     $2 != "ok" || $3 !~ /^(installed|config-files|not-installed)$/ { print "unfinished", $4 }'
@@ -22,10 +22,10 @@ report_packages() {
   fi
 }
 
-# $1: the unit of an upgrade, or nothing.
+# Reports the state of the host. $1 is the unit of an upgrade, or empty.
 inspect() {
   echo "boot-id $(cat /proc/sys/kernel/random/boot_id)"
-  # First, so that a finished upgrade is never reported with facts from before its end.
+  # This comes first, so that a finished upgrade is never reported together with facts from before its end.
   [ -z "$1" ] || report_upgrade "$1"
   echo "loader $(loader)"
   report_kernels

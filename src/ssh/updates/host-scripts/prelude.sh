@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # The files of this folder are sent to a host as one script, this one first, followed by a call of one function.
-# Functions answer in lines of `KEY VALUE`.
+# The functions print their results as lines of `KEY VALUE`.
 set -u
 umask 022
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -13,7 +13,7 @@ refuse() {
   exit 3
 }
 
-# Ends the script with the command's last words if it fails. A lost connection does not break the command's output.
+# Runs a command, and exits with the end of its output if it fails. A lost connection does not break its output.
 must() {
   output=$("$@" 2>&1 9>&-) || refuse "$1 failed: $(printf '%s\n' "$output" | tail -n 2 | tr '\n' ' ')"
 }
@@ -22,7 +22,7 @@ keyed() { cut -c -500 | awk -v key="$1" 'NF { print key, $0 }'; }
 first_line() { head -n 1 "$1" 2>/dev/null; }
 has() { command -v "$1" >/dev/null; }
 
-# A repeated action waits for the first, which may still be running without its connection.
+# Makes a repeated action wait for the first one, which may still be running after losing its connection.
 take_turn() {
   must mkdir -p "$RUN"
   exec 9>"$RUN/lock"

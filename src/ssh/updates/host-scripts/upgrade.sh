@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# An upgrade in a systemd unit of its own. It reports to $RUN/UNIT, which works on a full disk, and leaves a copy in
-# $STATE/UNIT, which outlives a reboot.
+# These functions run an upgrade in its own systemd unit. It writes its status to $RUN/UNIT, which works on a full disk,
+# and leaves a copy in $STATE/UNIT, which survives a reboot.
 
-# Does not ask systemd, which cannot answer while it is being upgraded itself.
+# Checks whether the upgrade is running without asking systemd, which cannot respond while it is itself being upgraded.
 upgrade_runs() {
   pid=$(first_line "$RUN/$1/pid") && grep -qsF "/$1.service" "/proc/$pid/cgroup"
 }
@@ -16,14 +16,14 @@ packages_busy() {
 
 upgrade_started() { [ -s "$RUN/$1/pid" ] || [ -e "$STATE/$1/started" ]; }
 
-# $1: the unit. $2: the script that calls `upgrade`.
+# Starts the unit $1 with the script $2, which calls `upgrade`.
 start_upgrade() {
   take_turn
   upgrade_started "$1" && return
   must mkdir -p "$RUN/$1" "$STATE/$1"
   find "$STATE" -mindepth 1 -maxdepth 1 -type d -mtime +180 ! -name "$1" -exec rm -r {} +
   printf %s "$2" >"$RUN/$1/script" || refuse "cannot write to $RUN"
-  # KillMode: stopping the unit does not interrupt dpkg, nor a daemon that a package has started.
+  # KillMode ensures that stopping the unit interrupts neither dpkg nor a daemon that a package has started.
   must systemd-run --unit="$1" --description='Upgrade by proxmox-watchdog' --collect -p User=root \
     -p KillMode=process -p OOMPolicy=continue -p IgnoreSIGPIPE=no -p "StandardOutput=append:$RUN/$1/log" \
     /bin/sh "$RUN/$1/script"
@@ -34,7 +34,8 @@ start_upgrade() {
   refuse "the upgrade did not start, see 'journalctl -u $1'"
 }
 
-# $1: the unit. $2: `all` or `security`. $3: `keep` or `replace`. $4: seconds until downloads are given up.
+# Runs the upgrade. $1 is the unit, $2 is `all` or `security`, $3 is `keep` or `replace`, and $4 is the download timeout
+# in seconds.
 upgrade() {
   unit=$1 deadline=$(($(date +%s) + $4))
   echo $$ >"$RUN/$unit/pid"
@@ -65,7 +66,7 @@ install_packages() {
     [ "$(date +%s)" -lt "$deadline" ] || { echo 'E: Could not get lock /var/lib/dpkg/lock-frontend'; return 1; }
     sleep 1
   done
-  # If this fails, the upgrade may still bring the version that works.
+  # A failure here is ignored, because the upgrade may still install a version that works.
   stage repair
   dpkg "$conffiles" --configure -a
   stage refresh
@@ -89,7 +90,7 @@ report_upgrade() {
   upgrade_started "$1" || { echo 'upgrade missing'; return; }
   folder=$RUN/$1
   [ -d "$folder" ] || folder=$STATE/$1
-  # In this order: it may finish between the two questions.
+  # The order of these checks matters, because the upgrade may finish between them.
   if upgrade_runs "$1"; then state=running; else state=interrupted; fi
   result=$(first_line "$folder/result")
   echo "upgrade ${result:-$state}"
