@@ -19,7 +19,7 @@ describe('the default gateway', () => {
   it.each([
     ['one host', hosts('192.168.1.5')],
     ['several hosts', hosts('192.168.1.5', '192.168.1.6')],
-  ])('is asked for %s without a reference', (_, text) => {
+  ])('without a reference, the default gateway is probed for %s', (_, text) => {
     expect(asked(text, GATEWAY)).toEqual([`default gateway ${GATEWAY}`])
   })
 
@@ -32,7 +32,7 @@ describe('the default gateway', () => {
     ['where it is a host itself', hosts('192.168.1.5', GATEWAY), []],
     ['where no host is asked by ICMP', hosts('192.168.1.5').replace('[icmp]', '[{ tcp: { port: 22 } }]'), []],
     ['where all hosts are on this machine', hosts('127.0.0.2', '127.0.0.3'), []],
-  ])('is not asked %s', (_, text, expected) => {
+  ])('the default gateway is not probed %s', (_, text, expected) => {
     expect(asked(text, GATEWAY)).toEqual(expected)
   })
 })

@@ -16,7 +16,7 @@ import type { Assembly } from './assemble.ts'
 import { type DaemonParts, RunningDaemon } from './daemon.ts'
 import { SystemClock } from './system-clock.ts'
 
-/** Nobody is notified. */
+/** No notification channel is configured. */
 const NO_ALERTING: AlertingConfiguration = {
   channels: [],
   alerts: {
@@ -31,7 +31,7 @@ const NO_ALERTING: AlertingConfiguration = {
   expectations: [],
 }
 
-/** Of the configuration only what is not in the policy is looked at. */
+/** The daemon reads from the configuration only what the policy does not contain. */
 const NOTHING_ELSE = { alerting: NO_ALERTING, proxmox: [], hosts: [], http: {} } as unknown as Configuration
 
 const POLICY: Policy = {
@@ -46,7 +46,7 @@ const POLICY: Policy = {
   devices: [{ name: 'strip', driver: 'fake', slowestCommandMs: 100, outlets: [{ outlet: '0', protected: false }] }],
 }
 
-/** A strip of one outlet that obeys at once. */
+/** A power strip with one outlet that switches immediately. */
 class PromptStrip implements PowerDevice {
   readonly name = 'strip'
   readonly driver = 'fake'
@@ -116,7 +116,7 @@ function reports(daemon: RunningDaemon, code: string): Promise<Event> {
   })
 }
 
-test('a listener that throws keeps nothing from happening, and no answer from its order', async () => {
+test('a listener that throws blocks neither the effects of an order nor its response', async () => {
   const strip = new PromptStrip()
   const daemon = daemonOn(strip)
   await reports(daemon, 'identity-pinned')
@@ -131,7 +131,7 @@ test('a listener that throws keeps nothing from happening, and no answer from it
   expect(await daemon.order({ ...order, goal: 'on' })).toMatchObject({ code: 'turning-on' })
 })
 
-test('a reload that meets an internal error is refused, and the watchdog goes on', async () => {
+test('a reload that hits an internal error is rejected, and the watchdog keeps running', async () => {
   const daemon = daemonOn(new PromptStrip(), {
     reassemble: () => {
       throw new TypeError('clumsy')
@@ -142,7 +142,7 @@ test('a reload that meets an internal error is refused, and the watchdog goes on
   await refused
 })
 
-test('breadcrumbs by the hundred are paid while it watches, and none is left', async () => {
+test('hundreds of breadcrumbs are all processed while monitoring continues', async () => {
   const directory = temporary()
   const breadcrumbs = breadcrumbsIn(directory)
   const folder = join(directory, 'breadcrumbs')

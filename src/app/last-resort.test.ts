@@ -17,7 +17,7 @@ const CLUMSY = `
   endOnInternalError(createLog('info'))
   const clumsy = () => { throw Object.assign(new Error('clumsy'), { password: 'hunter2' }) }`
 
-test('an error that nobody caught ends the process with its trace in the log, and nothing else that hangs on it', () => {
+test('an uncaught error ends the process and logs its stack trace, but none of its other properties', () => {
   const { status, stdout, stderr } = run(`${CLUMSY}; setTimeout(clumsy, 1)`)
   expect(status).toBe(70)
   const entry = JSON.parse(stdout)
@@ -25,20 +25,20 @@ test('an error that nobody caught ends the process with its trace in the log, an
   expect(stdout + stderr).not.toContain('hunter2')
 })
 
-test('so does a promise whose rejection nobody caught', () => {
+test('an unhandled promise rejection ends the process', () => {
   const { status, stdout, stderr } = run(`${CLUMSY}; void Promise.resolve().then(clumsy)`)
   expect(status).toBe(70)
   expect(stdout).toContain('clumsy')
   expect(stdout + stderr).not.toContain('hunter2')
 })
 
-test('an end that hangs is an end all the same', () => {
+test('the process is forced to exit if its shutdown hangs', () => {
   expect(run('setInterval(() => {}, 1000); endAnyway(50)').status).toBe(70)
   expect(run('setInterval(() => {}, 1000); process.exitCode = 0; endAnyway(50)').status).toBe(0)
   expect(run('endAnyway(60_000)').status).toBe(0)
 })
 
-test('a log that nobody reads any more ends nothing', () => {
+test('the process keeps running when the reader of its log goes away', () => {
   const source = `outliveReaders(); const log = createLog('info')
     process.stdout.destroy = () => {}
     process.stdout.emit('error', Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }))

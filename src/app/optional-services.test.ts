@@ -40,7 +40,7 @@ function servicesWith(alerts: object = {}, disarms: object = {}) {
   return { services, inputs, start: () => services.prepare(NO_CLUSTER).then((use) => use()) }
 }
 
-test('without a cluster nothing runs, and no node is known', async () => {
+test('without a cluster, no Proxmox service runs and no node is known', async () => {
   const { services, inputs, start } = servicesWith()
   await start()
   expect(inputs).toEqual([])

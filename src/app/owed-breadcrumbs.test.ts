@@ -14,7 +14,7 @@ beforeEach(() => {
 })
 afterEach(() => removeDirectory(directory))
 
-/** Without the syncing that a real breadcrumb waits for. */
+/** Writes breadcrumbs directly, without the fsync that real ones use. */
 function leave(count: number, part: (index: number) => object): void {
   for (let index = 0; index < count; index++) {
     const left = breadcrumb({ intent: `cycle-${index}`, outlet: `${index}`, ...part(index) })
@@ -24,7 +24,7 @@ function leave(count: number, part: (index: number) => object): void {
 
 type Found = Extract<Input, { kind: 'marks-found' }>
 
-/** Power operations that end, or do not, and a clock on which nothing takes time. */
+/** Simulates power operations that either finish or hang, on a clock that never waits. */
 function opened({ payable = () => true }: { payable?: (outlet: string) => boolean } = {}) {
   const operations: Record<string, object> = {}
   const devices = [{ name: 'strip', outlets: [{ outlet: '7' }, { outlet: '3' }] }]
@@ -54,7 +54,7 @@ function opened({ payable = () => true }: { payable?: (outlet: string) => boolea
   return { owed, events, notes, paid, sleeps: () => sleeps, highest: () => highest }
 }
 
-test('a few breadcrumbs go with the start, the oldest first, and what cannot be read is named once', async () => {
+test('a few breadcrumbs are processed at startup, oldest first, and unreadable ones are reported once', async () => {
   leave(3, (index) => ({ device: 'strip', offAtWallMs: 100 - index }))
   writeFileSync(join(directory, 'breadcrumbs', 'odd.json'), '')
   const { owed, events, notes } = opened()
@@ -67,12 +67,12 @@ test('a few breadcrumbs go with the start, the oldest first, and what cannot be 
   expect(notes).toEqual([expect.stringMatching(/^1 breadcrumb cannot be read: odd\.json\. An outlet .* Check that/)])
 })
 
-test('thousands wait until the rounds run, and all are paid in parts: outlets in use first, then the oldest', async () => {
+test('thousands of breadcrumbs are processed in batches after startup, configured outlets first and then by age', async () => {
   leave(4_000, (index) => ({ device: index % 3 === 2 ? `gone${index}` : 'strip', offAtWallMs: 10_000 - index }))
   for (let index = 0; index < 200; index++) writeFileSync(join(directory, 'breadcrumbs', `odd${index}.json`), '{')
   const { owed, events, notes, paid, sleeps } = opened()
   expect(owed.begin()).toEqual({ breadcrumbs: [], unreadBreadcrumbs: { lastId: 3_999 } })
-  // Which devices are concerned is not known before all breadcrumbs have been read.
+  // The affected devices are unknown until all breadcrumbs have been read.
   expect(owed.concerns('another')).toBe(true)
   await owed.run()
   expect(owed.concerns('another')).toBe(false)
@@ -89,7 +89,7 @@ test('thousands wait until the rounds run, and all are paid in parts: outlets in
   expect(notes[0]?.length).toBeLessThan(1_500)
 })
 
-test('outlets that never answer hold back new power operations, and not for ever', async () => {
+test('unresponsive outlets delay the next batch of breadcrumbs only for a limited time', async () => {
   leave(400, (index) => ({ device: 'strip', offAtWallMs: index }))
   const { owed, paid, sleeps, highest } = opened({ payable: (outlet) => Number(outlet) >= 200 })
   owed.begin()

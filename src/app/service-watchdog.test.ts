@@ -14,7 +14,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true })
 })
 
-/** A `systemd-notify` that writes down what it received. */
+/** Creates a fake `systemd-notify` that records its arguments. */
 function notifier(): { readonly env: NodeJS.ProcessEnv; readonly heard: () => string[] } {
   const record = join(directory, 'heard')
   const program = join(directory, 'systemd-notify')
@@ -25,18 +25,18 @@ function notifier(): { readonly env: NodeJS.ProcessEnv; readonly heard: () => st
 }
 
 describe('the watchdog of the service manager', () => {
-  it('is there only where systemd asks this very process', () => {
+  it('notifications are enabled only if systemd expects them from this process', () => {
     const env = { NOTIFY_SOCKET: '/run/systemd/notify', WATCHDOG_USEC: '180000000' }
     expect(serviceWatchdog(env)).toEqual({ everyMs: 60_000, socket: '/run/systemd/notify' })
     expect(serviceWatchdog({ ...env, WATCHDOG_PID: String(process.pid) })).toBeDefined()
     expect(serviceWatchdog({ ...env, WATCHDOG_PID: '1' })).toBeUndefined()
     expect(serviceWatchdog({ WATCHDOG_USEC: '1000' })).toBeUndefined()
-    // It waits for the start all the same.
+    // Without a watchdog interval, systemd still waits for readiness.
     expect(serviceWatchdog({ NOTIFY_SOCKET: '/run/systemd/notify' })).toMatchObject({ socket: '/run/systemd/notify' })
     expect(serviceWatchdog({ ...env, WATCHDOG_USEC: 'soon' })).toBeUndefined()
   })
 
-  it('is notified again and again while the watchdog is alive, and nothing once it is not', async () => {
+  it('systemd is notified repeatedly while the daemon is healthy, and no longer once it is not', async () => {
     const { env, heard } = notifier()
     let alive = true
     const stop = notifyServiceWatchdog({ everyMs: 20, socket: '/the/socket' }, () => alive, env)
@@ -46,7 +46,7 @@ describe('the watchdog of the service manager', () => {
     stop()
   })
 
-  it('is sent nothing by a watchdog that is not alive', async () => {
+  it('systemd receives no notification from an unhealthy daemon', async () => {
     const { env, heard } = notifier()
     let asked = 0
     const stop = notifyServiceWatchdog(

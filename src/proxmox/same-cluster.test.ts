@@ -22,12 +22,12 @@ const lab = (local: string): EndpointStatus => ({
   status: cluster('lab', '10.0.0', LAB, local),
 })
 
-test('one cluster: nobody is strange', () => {
+test('no endpoint is excluded if all belong to one cluster', () => {
   expect(strangers(LAB.map(lab)).size).toBe(0)
   expect(strangers([]).size).toBe(0)
 })
 
-test('the one of another cluster is, wherever it stands in the list', () => {
+test('an endpoint of another cluster is excluded, regardless of its position in the list', () => {
   const other: EndpointStatus = { endpoint: 'https://other', status: cluster('prod', '10.1.0', ['a', 'b'], 'a') }
   for (const reported of [
     [other, lab('pve1'), lab('pve2')],
@@ -43,37 +43,37 @@ test('the one of another cluster is, wherever it stands in the list', () => {
   }
 })
 
-test('two that differ: the one that is configured first is believed', () => {
+test('if two endpoints disagree, the one that is configured first is trusted', () => {
   const other: EndpointStatus = { endpoint: 'https://other', status: cluster('prod', '10.1.0', ['a', 'b'], 'a') }
   expect([...strangers([lab('pve1'), other]).keys()]).toEqual(['https://other'])
   expect([...strangers([other, lab('pve1')]).keys()]).toEqual(['https://pve1'])
 })
 
-test('another cluster of the same name, even with nodes of the same names', () => {
+test('another cluster is detected even if it has the same cluster and node names', () => {
   const twin: EndpointStatus = { endpoint: 'https://twin', status: cluster('lab', '10.9.0', LAB, 'pve1') }
   const [sentence] = strangers([lab('pve1'), lab('pve2'), twin]).values()
   expect(sentence).toMatch(/has the same name and other members/)
 })
 
-test('a node that is in no cluster', () => {
+test('a standalone node is excluded from a cluster', () => {
   const alone: EndpointStatus = { endpoint: 'https://alone', status: cluster(undefined, '10.0.0', ['pve9'], 'pve9') }
   expect(strangers([lab('pve1'), alone]).get('https://alone')).toMatch(/a node that is in no cluster/)
   expect(strangers([alone]).size).toBe(0)
 })
 
-test('a member that joined since is no stranger, and neither is one whose address changed alone', () => {
+test('a member is not excluded because it joined recently or because only its address changed', () => {
   const grown: EndpointStatus = { endpoint: 'https://pve4', status: cluster('lab', '10.0.0', [...LAB, 'pve4'], 'pve4') }
   expect(strangers([lab('pve1'), grown]).size).toBe(0)
 })
 
-test('an endpoint that is another node than the configuration says', () => {
+test('an endpoint is excluded if it is a different node than the configuration says', () => {
   const reported = [{ ...lab('pve2'), configuredNode: 'pve1' }, lab('pve3')]
   expect([...strangers(reported)]).toEqual([
     ['https://pve2', 'https://pve2 is pve2 and not pve1, as the configuration says: its data is left out.'],
   ])
 })
 
-test('of two endpoints, the one in a cluster is believed, and not a node whose corosync is down', () => {
+test('of two endpoints, the one in a cluster is trusted over a node whose corosync is down', () => {
   const member = (name: string, local: boolean) => ({ name, nodeId: 0, online: local, local })
   const odd = strangers([
     { endpoint: 'first', status: { quorate: true, members: [member('pve1', true)] } },

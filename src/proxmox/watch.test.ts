@@ -40,7 +40,7 @@ async function site(scripts: readonly Script[], nodes: readonly (string | undefi
   return { clock, servers, watch }
 }
 
-/** Time goes on in the world's own steps, and only once everybody has had the time to answer. */
+/** Advances the clock in steps, and gives all servers time to respond before each step. */
 async function until({ clock }: Site, condition: () => boolean, stepMs = 0): Promise<void> {
   while (!condition()) await clock.pass(stepMs)
 }
@@ -54,12 +54,12 @@ async function pass(each: Site, ms: number): Promise<void> {
 
 const healthy = () => site(NODES.map((node) => pveNode(node)))
 
-/** All nodes have answered all that is asked at once. */
+/** Waits until all nodes have responded to the initial requests. */
 const settled = (each: Site, nodes = NODES) =>
   until(each, () => nodes.every((node) => each.watch.views().views[node]?.replication !== undefined))
 
 describe('three nodes', () => {
-  test('each has its own view, and dear questions are asked of one', async () => {
+  test('each node has its own view, and expensive sections are polled on only one node', async () => {
     const each = await healthy()
     let notified = 0
     each.watch.subscribe(() => {
@@ -82,7 +82,7 @@ describe('three nodes', () => {
     expect(notified).toBeGreaterThan(0)
   })
 
-  test('views are immutable: a later look is another object', async () => {
+  test('views are immutable, so a later poll produces a new object', async () => {
     const each = await healthy()
     await settled(each)
     const before = each.watch.views()
@@ -93,14 +93,14 @@ describe('three nodes', () => {
     expect(before.views.pve1?.status).toBe(status)
   })
 
-  test('one poll of a node goes over one or two connections', async () => {
+  test('one poll of a node uses one or two connections', async () => {
     const each = await healthy()
     await settled(each)
     expect(each.servers[0]?.asked.length).toBeGreaterThan(10)
     expect(each.servers[0]?.connections).toBeLessThanOrEqual(4)
   })
 
-  test('after it was closed nobody is asked or notified', async () => {
+  test('a closed watch sends no requests and notifies no listeners', async () => {
     const each = await healthy()
     await settled(each)
     let notified = 0
@@ -116,8 +116,8 @@ describe('three nodes', () => {
   })
 })
 
-describe('one that answers nothing', () => {
-  test('delays no other: their views stay younger than two polls, and its own are kept with their age', async () => {
+describe('an unresponsive node', () => {
+  test('an unresponsive node does not delay the others, and its own view is kept with its age', async () => {
     const each = await healthy()
     await settled(each)
     const [, , dead] = each.servers
@@ -139,7 +139,7 @@ describe('one that answers nothing', () => {
     expect(each.watch.endpoints()[2]).toMatchObject({ node: 'pve3', ok: false, lastError: { code: 'timeout' } })
   })
 
-  test('and was the one for dear questions: another that has quorum takes its place', async () => {
+  test('another node with quorum takes over the expensive sections from an unresponsive node', async () => {
     const each = await healthy()
     await settled(each)
     const holder = () => each.servers.findIndex((server) => server.askedFor('/cluster/config/nodes').length > 0)
@@ -157,7 +157,7 @@ describe('one that answers nothing', () => {
     expect(isolated?.askedFor('/cluster/config/nodes')).toHaveLength(0)
   })
 
-  test('from the beginning is reported as not reached', async () => {
+  test('a node that never responds is reported as unreached', async () => {
     const each = await site([pveNode('pve1'), () => ({ status: 401, reason: 'invalid token value!' })])
     await settled(each, ['pve1'])
     const { unreached, views } = each.watch.views()
@@ -170,8 +170,8 @@ describe('one that answers nothing', () => {
   })
 })
 
-describe('whose endpoint it is', () => {
-  test('of another cluster: its data is left out, with a sentence, and nothing more is asked of it', async () => {
+describe('endpoint identity', () => {
+  test('an endpoint of another cluster is reported, its data is ignored, and only its status is polled', async () => {
     const other: Script = ({ path }) =>
       path === '/cluster/status'
         ? {
@@ -198,7 +198,7 @@ describe('whose endpoint it is', () => {
     expect(paths).toEqual(new Set(['/cluster/status']))
   })
 
-  test('a second address of one node: asked for more only while the first is not responding', async () => {
+  test('a second address of a node is fully polled only while the first is not responding', async () => {
     const each = await site([pveNode('pve1'), pveNode('pve1')])
     await settled(each, ['pve1'])
     const [first, second] = each.servers
@@ -211,7 +211,7 @@ describe('whose endpoint it is', () => {
     expect(each.watch.views().views.pve1?.errors.status).toBeUndefined()
   })
 
-  test('members that have none are listed, once every endpoint has said who it is', async () => {
+  test('members without an endpoint are listed once every endpoint has been identified', async () => {
     const each = await site([pveNode('pve1'), pveNode('pve2')])
     await settled(each, ['pve1', 'pve2'])
     expect(each.watch.endpoints()[2]).toEqual({
@@ -225,7 +225,7 @@ describe('whose endpoint it is', () => {
     expect(mute.watch.endpoints()).toHaveLength(2)
   })
 
-  test('another node than configured', async () => {
+  test('an endpoint that is a different node than configured is reported as unreached', async () => {
     const each = await site([pveNode('pve1'), pveNode('pve2')], ['pve1', 'pve3'])
     await settled(each, ['pve1'])
     await until(each, () => Object.keys(each.watch.views().unreached).length === 1)
@@ -236,11 +236,11 @@ describe('whose endpoint it is', () => {
   })
 })
 
-/** As before pve-ha-manager 5.1.3. */
+/** Versions before pve-ha-manager 5.1.3 have no fencing entry. */
 const withoutFencing = () =>
   (recorded('healthy/cluster_ha_status_current') as { type: string }[]).filter(({ type }) => type !== 'fencing')
 
-test('HA that reports its fencing can be disarmed, whatever the release is called', async () => {
+test('HA that reports its fencing state can be disarmed, regardless of the release number', async () => {
   const release: Script = (asked) => {
     if (asked.path === '/version') return { data: { version: '9.1.9', release: '9.1', repoid: '513c62be' } }
     return asked.method === 'POST' ? { data: null } : pveNode('pve1')(asked)
@@ -254,7 +254,7 @@ test('HA that reports its fencing can be disarmed, whatever the release is calle
   })
 })
 
-test('another version: what it does not know is an error of those sections only', async () => {
+test('calls that an older version does not support fail only their own sections', async () => {
   const old: Script = (asked) => {
     if (asked.path === '/version') return { data: { version: '7.4-17', release: '7.4', repoid: '513c62be' } }
     if (/qdevice|certificates/.test(asked.path)) return undefined
@@ -275,7 +275,7 @@ test('another version: what it does not know is an error of those sections only'
   expect(each.servers[0]?.asked.filter(({ method }) => method === 'POST')).toEqual([])
 })
 
-test('a node without quorum: its replication is an error, the rest is reported', async () => {
+test('a node without quorum fails its replication section and reports the rest', async () => {
   const isolated: Script = ({ path }) => {
     if (path === '/cluster/status') return { data: statusOf('pve3', { quorate: 0 }, ['pve1', 'pve2']) }
     if (!path.endsWith('/replication')) return undefined
@@ -289,7 +289,7 @@ test('a node without quorum: its replication is an error, the rest is reported',
   expect(view?.own?.value.uptimeS).toBe(3397)
 })
 
-test('a journal that is recorded is read with its cursors', async () => {
+test('a recorded journal is read with its cursors', async () => {
   const each = await site([pveNode('pve1')])
   await settled(each, ['pve1'])
   const part = await each.watch.journal('pve1', { lastEntries: 5 })

@@ -26,8 +26,8 @@ const settings = () => ({
 const shell = (timeoutMs = 20_000) => createNodeShell('home', settings(), { program: node.ssh, timeoutMs })
 const fails = (words: string, code = 255) => node.program('ssh', `cat >/dev/null; echo '${words}' >&2; exit ${code}`)
 
-describe('a look', () => {
-  test('reports who holds the device, of which module, and who is a client', async () => {
+describe('inspecting a node', () => {
+  test('an inspection reports the holder of the watchdog device, its module, and the clients', async () => {
     expect(await shell().look('pve1')).toEqual({
       ok: true,
       facts: {
@@ -53,8 +53,8 @@ describe('a look', () => {
     expect(node.commands).toEqual([])
   })
 
-  // A reader of a pipe without a writer, and the other way round, waits for ever: only an open would wait here.
-  test('opens no watchdog device', async () => {
+  // Opening a named pipe blocks until its other end is opened, so the script would hang if it opened the device.
+  test('an inspection opens no watchdog device', async () => {
     execFileSync('rm', [join(node.root, 'dev/watchdog')])
     execFileSync('mkfifo', [join(node.root, 'dev/watchdog'), join(node.root, 'dev/watchdog0')])
     symlinkSync(join(node.root, 'dev/watchdog0'), join(node.root, 'proc/77/fd/4'))
@@ -63,7 +63,7 @@ describe('a look', () => {
   })
 
   test.each([['look', LOOK_SCRIPT] as const, ...Object.entries(ACT_SCRIPTS)])(
-    'the script %s names the device only where names are compared, and a shell can read it',
+    'the script %s uses the device path only in comparisons, and is valid shell',
     (_, script) => {
       const places = script.split('\n').filter((line) => line.includes('/dev/watchdog'))
       for (const line of places)
@@ -75,8 +75,8 @@ describe('a look', () => {
   )
 })
 
-describe('what is done on a node', () => {
-  test('stops the mux only without clients, with a device that can be stopped, and that nobody else holds', async () => {
+describe('actions on a node', () => {
+  test('watchdog-mux is stopped only if it has no clients and is the sole holder of a stoppable device', async () => {
     node.clients(true)
     expect(await shell().act('pve1', 'stop-mux')).toEqual({
       ok: false,
@@ -99,7 +99,7 @@ describe('what is done on a node', () => {
     expect(node.commands).toHaveLength(1)
   })
 
-  test('unloads softdog only once nobody holds the device', async () => {
+  test('softdog is unloaded only once no process holds the device', async () => {
     expect(await shell().act('pve1', 'unload-softdog')).toMatchObject({ code: 'refused' })
     await shell().act('pve1', 'mask-mux')
     await shell().act('pve1', 'stop-mux')
@@ -116,7 +116,7 @@ describe('what is done on a node', () => {
     expect(await shell().act('pve1', 'unload-softdog')).toEqual({ ok: true })
   })
 
-  test('starts the mux again, but not over a stale marker', async () => {
+  test('watchdog-mux is started again unless a stale marker exists', async () => {
     await shell().act('pve1', 'mask-mux')
     await shell().act('pve1', 'stop-mux')
     node.clients(true)
@@ -130,34 +130,34 @@ describe('what is done on a node', () => {
     ])
   })
 
-  test('needs root', async () => {
+  test('every node action requires root', async () => {
     node.program('id', 'echo 1000')
     for (const act of NODE_ACTS) expect(await shell().act('pve1', act)).toMatchObject({ code: 'refused' })
     expect(node.commands).toEqual([])
   })
 })
 
-describe('what goes wrong', () => {
+describe('SSH failures', () => {
   test.each([
     ['Host key verification failed.', 'host-key', false],
     ['root@10.0.0.1: Permission denied (publickey).', 'unauthorized', false],
     ['ssh: connect to host 10.0.0.1 port 22: Connection refused', 'unreachable', true],
     ['ssh: connect to host 10.0.0.1 port 22: Connection timed out', 'unreachable', true],
     ['something new', 'failed', true],
-  ])('%s', async (words, code, mayHaveHappened) => {
+  ])('the ssh error %s is classified', async (words, code, mayHaveHappened) => {
     fails(words)
     expect(await shell().act('pve1', 'stop-mux')).toMatchObject({ ok: false, code, mayHaveHappened })
     expect(await shell().look('pve1')).toMatchObject({ ok: false, code, mayHaveHappened: false })
   })
 
-  test('a node without an address, or with one that is an option, is never asked', async () => {
+  test('ssh is not run for a node whose address is missing or looks like an option', async () => {
     for (const name of ['pve9', 'odd', 'toString', '__proto__']) {
       expect(shell().reaches(name)).toBe(false)
       expect(await shell().look(name)).toMatchObject({ code: 'not-configured' })
     }
   })
 
-  test('a missing ssh, a node that hangs, an answer of something else, one that was cut off', async () => {
+  test('a missing ssh, a hanging node, and unexpected or truncated output are each reported as failures', async () => {
     const nowhere = createNodeShell('home', settings(), { program: '/nowhere/ssh' })
     expect(await nowhere.look('pve1')).toMatchObject({ code: 'not-installed' })
     node.program('ssh', 'exec sleep 60')
@@ -170,7 +170,7 @@ describe('what goes wrong', () => {
 })
 
 describe('the command line of ssh', () => {
-  test('asks nobody, reads nobody’s settings, and carries nothing of the script', async () => {
+  test('ssh is run without prompts or configuration files, and the script is not in its arguments', async () => {
     await shell().look('pve1')
     const args = node.text('arguments').trimEnd().split('\n')
     expect(args.slice(0, 2)).toEqual(['-F', '/dev/null'])
@@ -182,7 +182,7 @@ describe('the command line of ssh', () => {
     expect(node.text('script')).toBe(LOOK_SCRIPT)
   })
 
-  test('keeps a path with a space, a quote or a % whole, as the real ssh reads it', () => {
+  test('the real ssh reads a path with a space, a quote or a % unchanged', () => {
     const path = "/var/lib/proxmox watchdog/100%/a'b"
     const args = sshArguments({ ...settings(), knownHostsFile: path, keyFile: '/k' }, '10.0.0.1')
     const real = spawnSync('ssh', ['-G', ...args.slice(0, -1)], { encoding: 'utf8' })
@@ -192,7 +192,7 @@ describe('the command line of ssh', () => {
     expect(real.stdout).toContain(`userknownhostsfile ${path}\n`)
   })
 
-  test('no address is an option', () => {
+  test('no valid address can be mistaken for an option', () => {
     fc.assert(fc.property(fc.string(), (text) => !isAddress(text) || /^[A-Za-z0-9:]/.test(text)))
     for (const good of ['10.0.0.1', 'fe80::1%eth0', 'pve1.example.org']) expect(isAddress(good)).toBe(true)
     for (const bad of ['', '-l', 'root@pve1', 'a b', 'a;b', '$(x)']) expect(isAddress(bad)).toBe(false)

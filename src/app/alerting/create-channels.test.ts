@@ -28,7 +28,7 @@ describe('a channel written as one URL', () => {
     ['telegram://123456789:AAhunter2hunter2hunter2hunter2hunter2x@telegram?chats=-100123', 'telegram'],
     ['pushover://shoutrrr:azhunter2hunter2hunter2hunter@uzhunter2hunter2hunter2hunter/', 'pushover'],
     ['smtp://me:hunter2@mail.example.org:587/?from=me@example.org&to=you@example.org', 'email'],
-  ])('%s is %s, with the rate of that', async (url, type) => {
+  ])('the channel URL %s creates a %s channel with the rate limit of that service', async (url, type) => {
     const { notifiers, policies } = await channel(url)
     expect(policies).toMatchObject([{ name: 'c', type, local: false, loops: false }])
     expect(notifiers[0]).toMatchObject({ name: 'c', type })
@@ -41,7 +41,7 @@ describe('a channel written as one URL', () => {
     ['gopher://hunter2', 'has an unknown scheme'],
     ['ntfy://', ''],
     ['telegram://hunter2@telegram', ''],
-  ])('%s waits until it is put right, and is never repeated', async (url, words) => {
+  ])('a channel with the invalid URL %s defers messages and never prints the URL', async (url, words) => {
     const { notifiers } = await channel(url)
     const outcome = await (notifiers[0] as Notifier).send(request, NEVER)
     expect(outcome).toMatchObject({ ok: false, advice: 'later' })
@@ -50,7 +50,7 @@ describe('a channel written as one URL', () => {
     expect(troubleWithUrl(secret)).not.toContain('hunter2')
   })
 
-  it('that is missing waits, and works once it is there', async () => {
+  it('a channel whose URL is missing defers messages, and works once the URL is set', async () => {
     const notifier = await UrlNotifier.create('c', secret)
     expect(await notifier.send(request, NEVER)).toMatchObject({ code: 'secret-missing', advice: 'later' })
     expect(notifier.type).toBe('url')
@@ -76,7 +76,7 @@ function message(): Message {
 }
 
 describe('a channel on a clock that runs faster', () => {
-  it('is asked to wait as long as the service means', async () => {
+  it('a channel on a faster clock scales the retry delay that the service requests', async () => {
     const busy: SendOutcome = {
       ok: false,
       code: 'rate-limited',

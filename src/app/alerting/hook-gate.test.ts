@@ -21,12 +21,12 @@ function gate(part: Partial<AlertingConfiguration>) {
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`
 
-describe('the gate of the hooks', () => {
-  it('is closed where nothing is configured', () => {
+describe('hook authentication', () => {
+  it('hooks are disabled if no credentials are configured', () => {
     expect(gate({})).toEqual({ maxBodyBytes: 4 * 1024 * 1024 })
   })
 
-  it('lets in whoever shows the token', () => {
+  it('hooks accept a request that has the token', () => {
     const { check } = gate({ hooks: { token: secret('token', 'open sesame!'.replace(' ', '-')), maxBodyBytes: 1 } })
     expect(check?.('Bearer open-sesame!', undefined)).toBe(true)
     expect(check?.('bearer  open-sesame!', undefined)).toBe(true)
@@ -37,20 +37,20 @@ describe('the gate of the hooks', () => {
     }
   })
 
-  it('lets in whoever knows name and password', () => {
+  it('hooks accept a request with the right user name and password', () => {
     const { check } = gate({ hooks: { username: 'am', password: secret('password', 'a:b'), maxBodyBytes: 1 } })
     expect(check?.(basic('am:a:b'), undefined)).toBe(true)
     for (const text of ['am:a', 'pm:a:b', 'am', ':a:b', '']) expect(check?.(basic(text), undefined), text).toBe(false)
     expect(check?.('Bearer a:b', 'a:b')).toBe(false)
   })
 
-  it('lets nobody in where the secret is gone or empty', () => {
+  it('hooks reject every request if the secret is missing or empty', () => {
     const gone = gate({ hooks: { token: new Secret({ file: join(folder, 'gone') }), maxBodyBytes: 1 } })
     expect(gone.check?.('Bearer x', undefined)).toBe(false)
     expect(gate({ hooks: { token: secret('empty', ''), maxBodyBytes: 1 } }).check?.('Bearer ', '')).toBe(false)
   })
 
-  it('asks a sender with a token of its own for that', () => {
+  it('a heartbeat sender that has its own token must present that token', () => {
     const { checkHeartbeat } = gate({
       hooks: { token: secret('general', 'general'), maxBodyBytes: 1 },
       expectations: [{ name: 'home', token: secret('home', 'own') }, { name: 'other' }],
@@ -60,7 +60,7 @@ describe('the gate of the hooks', () => {
     expect(checkHeartbeat?.('other', 'Bearer general', undefined)).toBe(true)
   })
 
-  it('recognises the other relay by the secret that they share', () => {
+  it('the relay peer is authenticated by the shared secret', () => {
     const { relayCheck } = gate({ relay: { token: secret('relay', 'both'), peer: 'http://b', waitMs: 0 } })
     expect(relayCheck?.('Bearer both')).toBe(true)
     expect(relayCheck?.(undefined)).toBe(false)

@@ -8,7 +8,7 @@ describe('minuteOfDay', () => {
     ['2026-01-15T06:30:00Z', 'Europe/Berlin', 7 * 60 + 30],
     ['2026-07-15T06:30:00Z', 'Europe/Berlin', 8 * 60 + 30],
     ['2026-01-15T18:30:00Z', 'Asia/Kolkata', 0],
-  ])('%s in %s', (time, zone, minutes) => {
+  ])('minuteOfDay converts %s to the local time in %s', (time, zone, minutes) => {
     expect(minuteOfDay(Date.parse(time), zone)).toBe(minutes)
   })
 })

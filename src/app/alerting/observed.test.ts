@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { ALERT_OBSERVATIONS } from '../../engine/alerting/parts.ts'
 import { observedInput } from './observed.ts'
 
-it('what the alert path notices begins or ends a watchdog alert, and only an internal error is an error in the log', () => {
+it('observations of the alert path fire or resolve watchdog alerts, and only internal errors are logged as errors', () => {
   const logged = ALERT_OBSERVATIONS.filter((code) => observedInput({ code, sentence: 'Said.' }) === undefined)
   expect(logged).toEqual(['alert-path-mistake'])
   const gone = observedInput({ code: 'dead-letter-gone', channel: 'chat', sentence: 'No dead letter of chat is left.' })

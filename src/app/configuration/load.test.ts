@@ -16,7 +16,7 @@ function sentence(options: Parameters<typeof loadConfiguration>[0]): string {
 }
 
 describe('loadConfiguration', () => {
-  it('says why a file cannot be read', () => {
+  it('loadConfiguration explains why a file cannot be read', () => {
     const gone = join(folder, 'gone.yaml')
     expect(sentence({ file: gone, env: {} })).toBe(`${gone}: the configuration cannot be read: there is no such file`)
     expect(sentence({ file: folder, env: {} })).toBe(`${folder}: the configuration cannot be read: it is a folder`)
@@ -34,14 +34,14 @@ describe('loadConfiguration', () => {
     ['a code page, in comments only', Buffer.from(TEXT, 'latin1')],
     ['a code page in a comment beside UTF-8', Buffer.concat([Buffer.from('# f\xfcr\n', 'latin1'), Buffer.from(TEXT)])],
     ['line ends of an old Mac', Buffer.from(TEXT.replaceAll('\n', '\r'))],
-  ])('reads a file as it was saved: %s', (_, bytes) => {
+  ])('loadConfiguration decodes a file in the encoding in which it was saved: %s', (_, bytes) => {
     const file = join(folder, 'saved.yaml')
     writeFileSync(file, bytes)
     const loaded = loadConfiguration({ file, env: {} })
     expect(loaded.ok && loaded.configuration.hosts.map(({ name }) => name)).toEqual(['pve1'])
   })
 
-  it('refuses names in a code page, of which nobody knows the letters', () => {
+  it('loadConfiguration rejects names in an unknown code page', () => {
     const file = join(folder, 'latin.yaml')
     writeFileSync(file, Buffer.from(`${TEXT}cluster: Küche # für\n`, 'latin1'))
     expect(sentence({ file, env: {} })).toContain(
@@ -49,18 +49,18 @@ describe('loadConfiguration', () => {
     )
   })
 
-  it('reads no more of a huge file than it takes to refuse it', () => {
+  it('loadConfiguration stops reading a huge file once it exceeds the limit', () => {
     expect(sentence({ file: '/dev/zero', env: {} })).toBe(
       '/dev/zero: the configuration cannot be read: the file is too large: the limit is 16 MiB',
     )
   })
 
-  it('takes the environment alone', () => {
+  it('loadConfiguration accepts a configuration from the environment alone', () => {
     expect(sentence({ env: { HOSTS: 'a=1.2.3.4' } })).toBe('accepted')
     expect(sentence({ env: {} })).toContain('there is no configuration')
   })
 
-  it('sees a file that everybody can write', () => {
+  it('loadConfiguration warns about a world-writable file', () => {
     const file = join(folder, 'open.yaml')
     writeFileSync(file, 'mode: dry-run\n')
     chmodSync(file, 0o666)

@@ -14,13 +14,13 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const never = new AbortController().signal
-/** MODE is set by vitest, for itself. */
+/** vitest sets MODE for its own use. */
 const env = () => {
   const { MODE: _, ...rest } = process.env
   return rest
 }
 
-test('every example arrives from the other process as it was read there, secrets as references', () => {
+test('every example configuration arrives unchanged from the child process, with secrets as references', () => {
   const files = readdirSync('examples').filter((name) => name.endsWith('.yaml'))
   for (const file of files.map((name) => join('examples', name))) {
     const loaded = loadConfiguration({ file, env: {} })
@@ -31,10 +31,10 @@ test('every example arrives from the other process as it was read there, secrets
 })
 
 describe('a configuration that is read in a process of its own', () => {
-  test('is what it is here, or refused with a sentence that ends', async () => {
+  test('the child process returns the same configuration as a direct load, or an error of limited length', async () => {
     const good = join('examples', 'two-supplies-and-bmc.yaml')
     const wrong = join(folder, 'wrong.yaml')
-    // More problems than a call can have arguments.
+    // The file has more problems than a function call can take as arguments.
     writeFileSync(wrong, `hosts: []\n${Array.from({ length: 130_000 }, (_, i) => `unknown${i}: 1\n`).join('')}`)
     const [read, refused] = await Promise.all([readApart(good, env(), never), readApart(wrong, env(), never)])
     const loaded = loadConfiguration({ file: good, env: env() })
@@ -44,7 +44,7 @@ describe('a configuration that is read in a process of its own', () => {
     expect(refused.ok ? '' : refused.sentence.length).toBeLessThan(4_000)
   })
 
-  test('keeps nobody waiting, and is let go where the watchdog stops', async () => {
+  test('reading in a child process does not block the daemon, and is cancelled when it stops', async () => {
     const pipe = join(folder, 'pipe')
     execFileSync('mkfifo', [pipe])
     const stop = new AbortController()

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { passedOver, readEnvironmentFile } from './service.ts'
 
-it('reads the environment file of the service as systemd does', () => {
+it('the environment file of the service is parsed as systemd parses it', () => {
   const text = `# a comment
 ; another
 KASA_PASSWORD='pa$$ "word" \\ #1'
@@ -29,7 +29,7 @@ it.each([
   ['a mark before the first assignment', Buffer.from('\uFEFFA=1\n'), 'its first line'],
   ['a mark before a comment', Buffer.from('\uFEFF# a\nA=1\n'), undefined],
   ['a code page in a comment', Buffer.from('# \xfc\nA=1\n', 'latin1'), undefined],
-])('knows what systemd passes over: %s', (_, bytes, words) => {
+])('the parts of an environment file that systemd ignores are detected: %s', (_, bytes, words) => {
   if (words === undefined) expect(passedOver(bytes)).toBeUndefined()
   else expect(passedOver(bytes)).toContain(words)
 })

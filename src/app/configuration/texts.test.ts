@@ -16,7 +16,7 @@ describe('generated files', () => {
   })
 })
 
-/** What an example is about, and cannot do without. */
+/** The warnings that are expected because they are inherent in what an example shows. */
 const MEANT: Readonly<Record<string, readonly string[]>> = {
   'deadman.yaml': ['api-open', 'secret-in-clear'],
   'ups.yaml': ['secret-in-clear'],
@@ -24,7 +24,7 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
 
 describe('examples', () => {
   it.each(examples.filter((name) => name.endsWith('.yaml')))(
-    '%s can be loaded and is no riskier than it must be',
+    'the example %s loads with only the expected warnings',
     (name) => {
       const file = join(root, 'examples', name)
       const loaded = loadConfiguration({ file, env: {} })
@@ -67,7 +67,7 @@ describe('what the manual says to add to the file that `init` writes', () => {
   it.each([
     ['proxmox.md', 'Set it up'],
     ['alerting.md', 'A minimal setup'],
-  ])('%s: %s', (page, title) => {
+  ])('the snippet in %s, section %s, can be added to the file that `init` writes', (page, title) => {
     const section = readFileSync(join(root, 'docs', page), 'utf8').split(`\n## ${title}\n`)[1] ?? ''
     const [, shown = 'missing'] = /```yaml\n(.*?)```/s.exec(section) ?? []
     const added = shown.replace('AB:CD:...', Array(32).fill('AB').join(':'))

@@ -8,7 +8,7 @@ import { MAX_CHECK_MS, runCheck } from './run-check.ts'
 const DAY_MS = 86_400_000
 const SETTINGS = { paths: [], repositories: [], registries: [], ignore: [], everyMs: DAY_MS }
 
-test('a restart neither checks early nor repeats itself, and a forgotten tag is reported the next day', async () => {
+test('after a restart, images are neither checked early nor reported again, and a deleted tag is reported the next day', async () => {
   const registry = await StrictRegistry.with('app:1', 'app:2', 'db:1', 'db:old')
   const settings = { ...SETTINGS, paths: [folderWith({ Dockerfile: registry.dockerfile('app:1', 'db:old') })] }
   const real = new SystemClock()
@@ -40,7 +40,7 @@ test('a restart neither checks early nor repeats itself, and a forgotten tag is 
   expect(feed.mock.calls.map(([{ code }]) => code)).toEqual(['image-update', 'image-missing'])
 })
 
-test('a check that takes too long is given up and reported', async () => {
+test('an image check that takes too long is aborted and reported', async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const report = runCheck(SETTINGS, { updates: true }, new AbortController().signal)

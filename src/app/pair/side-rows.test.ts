@@ -27,7 +27,7 @@ function instance(wallErrorMs: number) {
   }
 }
 
-test('silences replace those of a follower whose clock is a day ahead; its own records stay', () => {
+test('shared silences replace those of a follower whose clock is a day ahead, and its other records are kept', () => {
   const [leader, follower] = [instance(0), instance(86_400_000)]
   leader.silence('pve1')
   follower.silence('pve2')

@@ -21,7 +21,7 @@ afterEach(async () => {
 const MUX = "Nov 20 18:58:28 pve1 watchdog-mux[134]: Watchdog driver 'Software Watchdog', version 0"
 
 describe('an audit without a running watchdog', () => {
-  it('asks the clusters of the configuration itself, changes nothing, and leaves nothing open', async () => {
+  it('an offline audit queries the configured clusters, changes nothing, and closes its connections', async () => {
     folder = mkdtempSync(join(tmpdir(), 'audit-'))
     writeFileSync(join(folder, 'secret'), '11111111-2222-3333-4444-555555555555')
     for (const node of ['pve1', 'pve2', 'pve3']) {
@@ -53,7 +53,7 @@ proxmox:
         'softdog',
       ]),
     )
-    // Drills are known to the running watchdog alone.
+    // Only a running watchdog knows about drills.
     expect(codes).not.toContain('no-drill')
     expect(open.flatMap(({ asked }) => asked.filter(({ method }) => method !== 'GET'))).toEqual([])
     expect(open.flatMap(({ violations }) => violations)).toEqual([])
@@ -73,7 +73,7 @@ it.each([
   expect(findings.filter(({ code }) => code === 'api-open').map(({ sentence }) => sentence)).toEqual(sentences)
 })
 
-describe('the hosts that settings name', () => {
+describe('host names in settings', () => {
   it.each([
     ['10.0.0.1', ['10.0.0.1']],
     ['10.0.0.1:9999', ['10.0.0.1']],
@@ -86,7 +86,7 @@ describe('the hosts that settings name', () => {
     [{ url: new Secret({ env: 'NOT_SET_ANYWHERE' }) }, []],
     [{ urls: ['http://a.lan:1', 'http://b.lan:2'], tls: { ca: '/x' } }, ['a.lan', 'b.lan']],
     [undefined, []],
-  ])('%j', (settings, hosts) => {
+  ])('hostsIn finds the host names in %j', (settings, hosts) => {
     expect(hostsIn(settings)).toEqual(hosts)
   })
 })

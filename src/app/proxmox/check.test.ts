@@ -16,7 +16,7 @@ const key = selfSigned('pve')
 const SECRET = '11111111-2222-3333-4444-555555555555'
 const golden = (name: string) => new URL(`../../../test/golden/cli/${name}.txt`, import.meta.url).pathname
 
-/** The wall clock stands still on both sides, so that a slow test is not taken for a wrong clock. */
+/** The wall clock is frozen on both sides, so that a slow test is not mistaken for clock skew. */
 const WALL_MS = Date.UTC(2026, 0, 1)
 const system = new SystemClock()
 const clock = { pace: 1, now: () => ({ ...system.now(), wallMs: WALL_MS }), sleep: system.sleep }
@@ -49,7 +49,7 @@ function configured(
 const permissions = (data: unknown) => (asked: Asked) => (asked.path === '/access/permissions' ? { data } : undefined)
 const AUDITS = { '/': { 'Sys.Audit': 1, 'VM.Audit': 1, 'Datastore.Audit': 1 } }
 
-/** Ports and certificates differ each time. */
+/** Ports and certificates differ between runs. */
 const steady = (text: string) =>
   open
     .reduce((all, { url }, index) => all.replaceAll(url, `https://10.0.0.${index + 1}:8006`), text)
@@ -60,7 +60,7 @@ const text = async (...args: Parameters<typeof configured>) =>
   `${steady(renderProxmoxCheck(await checkCluster(configured(...args), clock), { paint: painter(false), columns: 0 }))}\n`
 
 describe('proxmox check', () => {
-  test('everything is healthy', async () => {
+  test('proxmox check passes for a healthy cluster', async () => {
     const nodes = await Promise.all(['pve1', 'pve2', 'pve3'].map((node) => server(node, permissions(AUDITS))))
     const fingerprint = (await shownFingerprint(nodes[0]!.url))!
     const endpoints = nodes.map(({ url }) => ({ url }))
@@ -75,7 +75,7 @@ describe('proxmox check', () => {
     expect(nodes.every(({ asked }) => asked.every(({ method }) => method === 'GET'))).toBe(true)
   })
 
-  test('privileges are missing on one node alone, one member is never asked, and one has no quorum', async () => {
+  test('proxmox check reports missing privileges, a member without an endpoint, and a node without quorum', async () => {
     const had = { ...AUDITS, '/nodes': { ...AUDITS['/'], 'Sys.Syslog': 1 }, '/nodes/pve2': { 'Sys.Audit': 1 } }
     const one = await server('pve1', permissions(had))
     const two = await server('pve2', (asked) =>
@@ -91,7 +91,7 @@ describe('proxmox check', () => {
     await expect(await text(endpoints, features)).toMatchFileSnapshot(golden('proxmox-check-missing'))
   })
 
-  test('each kind of failure is one sentence, spoils no other, and holds no secret', async () => {
+  test('proxmox check reports each failing endpoint separately, in one sentence without secrets', async () => {
     const refused = await server('pve1', () => ({ status: 401, reason: `no such token ${SECRET}`, data: null }))
     const html = await server('pve2', () => ({ body: '<html><body>It works!</body></html>' }))
     const stranger = await server('pve3', (asked) =>
@@ -127,7 +127,7 @@ describe('proxmox check', () => {
     expect(JSON.stringify(found)).not.toContain(SECRET)
   })
 
-  test('nobody answers: nothing is said of privileges, and it is not ok', async () => {
+  test('proxmox check fails and reports no privileges if no endpoint responds', async () => {
     const found = await checkCluster(configured([{ url: 'https://127.0.0.1:1' }]), clock)
     expect(found).toMatchObject({ ok: false, features: [], mend: [] })
     expect((await checkCluster(configured([]), clock)).ok).toBe(false)

@@ -13,7 +13,7 @@ const site = {
   proxmox: [{ cluster: 'home' }],
 }
 
-it('matches by the resolved address, keeps it while the name service is down, and follows a change', async () => {
+it('hosts are matched by resolved address, which is kept while DNS is down and updated when it changes', async () => {
   const clock = new ManualClock()
   const answers = [['10.0.0.2'], [], ['10.0.0.9']]
   const matching = new HostMatching(
@@ -28,7 +28,7 @@ it('matches by the resolved address, keeps it while the name service is down, an
   }
 })
 
-it('sends an SSH action for a node to its host, and not to a host that only has its name', () => {
+it('an SSH action for a node goes to its matched host, not to another host with the same name', () => {
   const matching = new HostMatching(
     new ManualClock(),
     () => site,
@@ -42,7 +42,7 @@ it('sends an SSH action for a node to its host, and not to a host that only has 
   expect(look).toHaveBeenCalledWith('pve1', undefined)
 })
 
-it('refuses a configuration in which two hosts of a cluster name the same node', () => {
+it('a configuration in which two hosts of a cluster name the same node is rejected', () => {
   const hosts = ['pve1', 'none', 'none', 'PVE1'].map((node, index) => ({ name: `h${index}`, cluster: 'home', node }))
   expect(sharedNodeFindings([...hosts, { name: 'far', cluster: 'office', node: 'pve1' }])).toMatchObject([
     { path: ['hosts', 3, 'node'] },

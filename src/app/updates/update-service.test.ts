@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { minuteOfWeek } from '../alerting/local-time.ts'
 import { blockingAlerts } from './update-service.ts'
 
-test('an alert blocks if any pattern matches it, unless it is silenced', () => {
+test('an alert that matches any pattern blocks updates unless it is silenced', () => {
   const firing = [
     { severity: 'critical', labels: { alertname: 'DiskDying' } },
     { severity: 'warning', labels: { alertname: 'PveBackupFailed' } },
@@ -13,7 +13,7 @@ test('an alert blocks if any pattern matches it, unless it is silenced', () => {
   expect(blockingAlerts(patterns, firing)).toEqual(['DiskDying', 'PveBackupFailed'])
 })
 
-test('windows go by the day and time of their zone', () => {
+test('update windows use the day and time of their time zone', () => {
   const sundayNight = Date.UTC(2025, 5, 1, 23, 30)
   expect(minuteOfWeek(sundayNight, undefined)).toBe(7 * 24 * 60 - 30)
   expect(minuteOfWeek(sundayNight, 'Europe/Berlin')).toBe(90)

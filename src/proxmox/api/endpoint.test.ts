@@ -49,7 +49,7 @@ async function failing(script: Script, options: Options = {}) {
 }
 
 describe('a call', () => {
-  test('shows its token, and gives the data with both clocks', async () => {
+  test('a call sends the token and returns the data with the times of both clocks', async () => {
     const server = await serving(() => ({
       data: [1],
       gzip: true,
@@ -61,21 +61,21 @@ describe('a call', () => {
     expect(server.violations).toEqual([])
   })
 
-  test('takes a secret that holds the name of its token', async () => {
+  test('a token secret may include the token ID as a prefix', async () => {
     const server = await serving(() => ({ data: [] }))
     const auth: ProxmoxAuth = { ...TOKEN, secret: new Disclosed(`watchdog@pve!eyes=${SECRET}`) }
     await endpointAt(server.url, { auth }).call(STATUS, FOR)
     expect(server.asked[0]?.headers.authorization).toBe(`PVEAPIToken=watchdog@pve!eyes=${SECRET}`)
   })
 
-  test('goes over the connection of the one before', async () => {
+  test('a call reuses the connection of the previous call', async () => {
     const server = await serving(() => ({ data: [] }))
     const endpoint = endpointAt(server.url)
     for (let i = 0; i < 5; i += 1) expect(await endpoint.call(STATUS, FOR)).toMatchObject({ ok: true })
     expect(server.connections).toBe(1)
   })
 
-  test('goes over a new connection where the kept one was closed meanwhile', async () => {
+  test('a call opens a new connection if the idle one was closed', async () => {
     let calls = 0
     const server = await serving(() => {
       calls += 1
@@ -87,7 +87,7 @@ describe('a call', () => {
     expect(server.connections).toBe(2)
   })
 
-  test('that writes has a connection of its own, and is never sent twice', async () => {
+  test('a write uses its own connection and is never sent twice', async () => {
     const server = await serving(({ method }) => (method === 'POST' ? { hangUp: true } : { data: [] }))
     const endpoint = endpointAt(server.url)
     await endpoint.call(STATUS, FOR)
@@ -98,7 +98,7 @@ describe('a call', () => {
     expect(server.connections).toBe(2)
   })
 
-  test('percent-encodes cursors and UPIDs', async () => {
+  test('a call percent-encodes cursors and UPIDs', async () => {
     const server = await serving(() => ({ data: [] }))
     const endpoint = endpointAt(server.url)
     const startcursor = 's=ab;i=9;b=cd;m=1;t=2;x=3'
@@ -111,7 +111,7 @@ describe('a call', () => {
     expect(server.violations).toEqual([])
   })
 
-  test('is counted: calls, bytes, errors', async () => {
+  test('calls, bytes and errors are counted', async () => {
     let status = 200
     const server = await serving(() => ({ status, data: [] }))
     const endpoint = endpointAt(server.url)
@@ -131,15 +131,15 @@ describe('a call', () => {
   })
 })
 
-describe('whom it believes', () => {
+describe('certificate verification', () => {
   const fingerprint = new X509Certificate(key.cert).fingerprint256
 
-  test('the pinned certificate', async () => {
+  test('an endpoint with the pinned certificate is trusted', async () => {
     const server = await serving(() => ({ data: [] }))
     expect(await endpointAt(server.url, { tls: { fingerprint } }).call(STATUS, FOR)).toMatchObject({ ok: true })
   })
 
-  test('a certificate of the pinned authority', async () => {
+  test('an endpoint with a certificate from the pinned CA is trusted', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'pve-ca-'))
     open.push({ close: () => rmSync(folder, { recursive: true }) })
     const ca = join(folder, 'ca.pem')
@@ -148,7 +148,7 @@ describe('whom it believes', () => {
     expect(await endpointAt(server.url, { tls: { ca } }).call(STATUS, FOR)).toMatchObject({ ok: true })
   })
 
-  test('not another certificate: nothing is sent, and the one that was shown is named', async () => {
+  test('nothing is sent to an endpoint with a different certificate, and the error names that certificate', async () => {
     const wrong = fingerprint.replace(/^../, fingerprint.startsWith('00') ? '11' : '00')
     const { code, sentence, server } = await failing(() => ({ data: [] }), { tls: { fingerprint: wrong } })
     expect(code).toBe('fingerprint-mismatch')
@@ -156,26 +156,26 @@ describe('whom it believes', () => {
     expect(server.asked).toEqual([])
   })
 
-  test('not what nobody signed, without a pinning', async () => {
+  test('a self-signed certificate is rejected unless it is pinned', async () => {
     const { code, sentence, server } = await failing(() => ({ data: [] }), { tls: 'usual' })
     expect(code).toBe('tls')
     expect(sentence).toMatch(/pin its CA or its fingerprint/)
     expect(server.asked).toEqual([])
   })
 
-  test('no CA file that is not there', async () => {
+  test('a call fails if the CA file does not exist', async () => {
     const { code, sentence } = await failing(() => ({ data: [] }), { tls: { ca: '/nowhere/ca.pem' } })
     expect(code).toBe('tls')
     expect(sentence).toMatch(/nowhere.*ENOENT/)
   })
 
-  test('nobody without TLS', async () => {
+  test('an endpoint without TLS is rejected', async () => {
     const outcome = await endpointAt('http://127.0.0.1:1').call(STATUS, FOR)
     expect(outcome).toMatchObject({ ok: false, code: 'tls', sentence: expect.stringMatching(/https/) })
   })
 })
 
-describe('what goes wrong', () => {
+describe('failed calls', () => {
   test.each([
     [401, "no such token 'eyes' for user 'watchdog@pve'", 'unauthorized', /no such token/],
     [403, 'Permission check failed (/nodes/pve1, Sys.Modify)', 'forbidden', /needs Sys\.Modify on \/nodes\/pve1/],
@@ -199,7 +199,7 @@ describe('what goes wrong', () => {
     [503, 'Service Unavailable', 'server-error', /503/],
     [302, 'Found', 'malformed-answer', /redirect/],
     [204, 'No Content', 'malformed-answer', /204/],
-  ])('%i %s is %s', async (status, reason, code, sentence) => {
+  ])('the response %i %s fails with %s', async (status, reason, code, sentence) => {
     const failure = await failing(() => ({ status, reason, body: '' }))
     expect(failure).toMatchObject({ code, sentence: expect.stringMatching(sentence) })
     expect(failure.sentence).toContain(failure.server.url)
@@ -211,11 +211,11 @@ describe('what goes wrong', () => {
     ['healthy/cluster_ha_groups', 'not-supported'],
     ['healthy/nodes_pve1_time', 'server-error'],
     ['nodedown/nodes_pve3_status', 'peer-unreachable'],
-  ])('as recorded: %s is %s', async (name, code) => {
+  ])('the recorded response %s fails with %s', async (name, code) => {
     expect((await failing(() => ({ ...recordedStatus(name), body: '' }))).code).toBe(code)
   })
 
-  test('a refused write without quorum says no more than that permission is denied', async () => {
+  test('a write that fails with permission denied is attributed to a lack of quorum', async () => {
     const server = await serving(() => ({ status: 500, reason: 'unable to open file - Permission denied', data: null }))
     const params = { 'resource-mode': 'freeze' }
     const request = { method: 'POST', path: '/cluster/ha/status/disarm-ha', params } as const
@@ -223,13 +223,13 @@ describe('what goes wrong', () => {
     expect(outcome).toMatchObject({ ok: false, code: 'no-quorum', mayHaveArrived: false })
   })
 
-  test('errors of parameters are reported by name', async () => {
+  test('parameter errors are reported by name', async () => {
     const body = JSON.stringify({ data: null, errors: { timeframe: 'value xy is none of the choices' } })
     const { sentence } = await failing(() => ({ status: 400, reason: 'Parameter verification failed.', body }))
     expect(sentence).toContain('timeframe: value xy is none of the choices')
   })
 
-  test('HTML in place of JSON', async () => {
+  test('an HTML response is reported as malformed', async () => {
     const body = '<!DOCTYPE html><html><title>Router</title></html>'
     expect(await failing(() => ({ body, headers: { 'content-type': 'text/html' } }))).toMatchObject({
       code: 'malformed-answer',
@@ -243,14 +243,14 @@ describe('what goes wrong', () => {
     ['[]', /not from the Proxmox API/],
     ['{"errors":1}', /not from the Proxmox API/],
     ['7', /not from the Proxmox API/],
-  ])('%j in place of an answer', async (body, sentence) => {
+  ])('the response body %j is reported as malformed', async (body, sentence) => {
     expect(await failing(() => ({ body }))).toMatchObject({
       code: 'malformed-answer',
       sentence: expect.stringMatching(sentence),
     })
   })
 
-  test.each([false, true])('an answer that is cut off (packed: %s)', async (gzip) => {
+  test.each([false, true])('a truncated response fails the call (gzip: %s)', async (gzip) => {
     const data = Array.from({ length: 500 }, (_, i) => `line ${i} ${Math.sin(i)}`)
     expect(await failing(() => ({ data, gzip, cutAt: 900 }))).toMatchObject({
       code: 'malformed-answer',
@@ -258,19 +258,19 @@ describe('what goes wrong', () => {
     })
   })
 
-  test('an answer of more than 8 MiB is a failed call that names the limit', async () => {
+  test('a response larger than 8 MiB fails with an error that names the limit', async () => {
     const { code, sentence } = await failing(() => ({ data: 'x'.repeat(8 * 1024 * 1024) }))
     expect([code, sentence]).toEqual(['too-large', expect.stringMatching(/8 MiB|8,?388,?608/)])
   })
 
-  test('an answer of more than it wants, packed small', async () => {
+  test('a small compressed response fails if it expands beyond the limit', async () => {
     const server = await serving(() => ({ data: 'x'.repeat(5_000_000), gzip: true }))
     const outcome = await endpointAt(server.url).call(STATUS, { ...FOR, maxBytes: 1_000_000 })
     expect(outcome).toMatchObject({ ok: false, code: 'too-large' })
     expect(endpointAt(server.url)).toBeDefined()
   })
 
-  test('nobody there', async () => {
+  test('a refused connection is reported as unreachable', async () => {
     const outcome = await endpointAt(`https://127.0.0.1:${await closedPort()}`).call(STATUS, FOR)
     expect(outcome).toMatchObject({
       ok: false,
@@ -280,7 +280,7 @@ describe('what goes wrong', () => {
     })
   })
 
-  test('an answer that comes too late', async () => {
+  test('a late response is reported as a timeout', async () => {
     const clock = new ManualClock()
     const server = await serving(() => ({ data: [], after: new Promise(() => {}) }))
     const pending = endpointAt(server.url, { clock }).call(STATUS, FOR)
@@ -295,7 +295,7 @@ describe('what goes wrong', () => {
     })
   })
 
-  test('a call that waits for its turn has the same deadline', async () => {
+  test('the timeout of a call includes the time that it waits for a slot', async () => {
     const clock = new ManualClock()
     const server = await serving(() => ({ data: [], after: new Promise(() => {}) }))
     const endpoint = endpointAt(server.url, { clock })
@@ -306,7 +306,7 @@ describe('what goes wrong', () => {
     expect(outcomes.map((outcome) => !outcome.ok && outcome.code)).toEqual(Array(6).fill('timeout'))
   })
 
-  test('whoever asked has gone, or the watchdog ends', async () => {
+  test('a call is aborted when the caller cancels it or the endpoint is closed', async () => {
     const server = await serving(() => ({ data: [], after: new Promise(() => {}) }))
     const endpoint = endpointAt(server.url)
     const gone = new AbortController()

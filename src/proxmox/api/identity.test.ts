@@ -42,7 +42,7 @@ async function failing(script: Script, options: Options) {
 }
 
 describe('the token', () => {
-  test('that is nowhere', async () => {
+  test('a call fails if the token secret is missing', async () => {
     const auth: ProxmoxAuth = { ...TOKEN, secret: new Secret({ env: 'NO_SUCH_VARIABLE_HERE' }) }
     const { code, sentence, server } = await failing(() => ({ data: [] }), { auth })
     expect(code).toBe('secret-missing')
@@ -50,12 +50,12 @@ describe('the token', () => {
     expect(server.asked).toEqual([])
   })
 
-  test('that no header could carry', async () => {
+  test('a call fails if the token secret is not valid in a header', async () => {
     const { code } = await failing(() => ({ data: [] }), { auth: { ...TOKEN, secret: new Disclosed('a\nb') } })
     expect(code).toBe('secret-missing')
   })
 
-  test('is not disclosed, even where the server repeats it', async () => {
+  test('the token is not disclosed even if the server echoes it', async () => {
     const { sentence } = await failing(() => ({ status: 401, reason: `invalid token value ${SECRET}!`, data: null }), {
       auth: TOKEN,
     })
@@ -64,7 +64,7 @@ describe('the token', () => {
 })
 
 describe('the ticket', () => {
-  /** Gives tickets t1, t2, ... and takes only the newest. */
+  /** Issues the tickets t1, t2 and so on, and accepts only the newest. */
   function realm(changes: Script = () => undefined): Script & { logins: number } {
     const script: Script & { logins: number } = Object.assign(
       (asked: Parameters<Script>[0]) => {
@@ -87,7 +87,7 @@ describe('the ticket', () => {
     return script
   }
 
-  test('is fetched once, shown with each call, and its token with writes', async () => {
+  test('a ticket is fetched once and sent with each call, with the CSRF token for writes', async () => {
     const script = realm()
     const server = await serving(script)
     const endpoint = endpointAt(server.url, { auth: TICKET })
@@ -103,7 +103,7 @@ describe('the ticket', () => {
     expect(server.violations).toEqual([])
   })
 
-  test('that has run out is fetched again, once, and the call goes on', async () => {
+  test('an expired ticket is fetched again once, and the call is retried', async () => {
     const script = realm()
     const server = await serving(script)
     const endpoint = endpointAt(server.url, { auth: TICKET })
@@ -113,7 +113,7 @@ describe('the ticket', () => {
     expect(server.askedFor('/access/ticket')).toHaveLength(2)
   })
 
-  test('is renewed after an hour', async () => {
+  test('a ticket is renewed after an hour', async () => {
     const clock = new ManualClock()
     const script = realm()
     const server = await serving(script)
@@ -127,7 +127,7 @@ describe('the ticket', () => {
     expect(script.logins).toBe(2)
   })
 
-  test('that is never taken: one new login, and then a sentence', async () => {
+  test('if tickets are always rejected, the call fails after one new login', async () => {
     const refuse: Script = ({ path }) =>
       path === '/access/ticket' ? undefined : { status: 401, reason: 'permission denied - invalid PVE ticket' }
     const { code, server } = await failing(realm(refuse), { auth: TICKET })
@@ -135,14 +135,14 @@ describe('the ticket', () => {
     expect(server.askedFor('/access/ticket')).toHaveLength(2)
   })
 
-  test('that is refused: the password is not disclosed', async () => {
+  test('a rejected login does not disclose the password', async () => {
     const script: Script = () => ({ status: 401, reason: 'authentication failure for correct horse=;' })
     const { code, sentence } = await failing(script, { auth: TICKET })
     expect(code).toBe('unauthorized')
     expect(sentence).toMatch(/authentication failure for \*\*\*/)
   })
 
-  test('that wants a second factor', async () => {
+  test('a login that requires a second factor fails as unauthorized', async () => {
     const script: Script = () => ({ data: { ticket: 'PVE:!tfa!x', CSRFPreventionToken: 'x', NeedTFA: 1 } })
     expect(await failing(script, { auth: TICKET })).toMatchObject({
       code: 'unauthorized',
@@ -150,7 +150,10 @@ describe('the ticket', () => {
     })
   })
 
-  test.each([{ data: {} }, { data: null }, { body: '<html>' }])('that is none: %j', async (answer) => {
-    expect((await failing(() => answer, { auth: TICKET })).code).toBe('malformed-answer')
-  })
+  test.each([{ data: {} }, { data: null }, { body: '<html>' }])(
+    'the login response %j, which has no ticket, is reported as malformed',
+    async (answer) => {
+      expect((await failing(() => answer, { auth: TICKET })).code).toBe('malformed-answer')
+    },
+  )
 })

@@ -20,7 +20,7 @@ afterEach(async () => {
 
 type Change = (node: string, asked: Asked) => Answer | undefined
 
-/** pve1 and pve2, both watched and both known. */
+/** Starts watching pve1 and pve2, and waits until both have responded. */
 async function cluster(change: Change = () => undefined) {
   const clock = new ManualClock()
   const nodes = ['pve1', 'pve2']
@@ -51,7 +51,7 @@ async function cluster(change: Change = () => undefined) {
   return { clock, watch, first, second }
 }
 
-/** Passes time until it has come about. */
+/** Advances the clock until the promise settles. */
 async function whilePassing<T>(clock: ManualClock, pending: Promise<T>, stepMs = 500): Promise<T> {
   let done = false
   void pending.finally(() => {
@@ -70,7 +70,7 @@ const cursor = (i: number) => `s=ab;i=${i};b=cd;m=1;t=2;x=3`
 describe('a journal', () => {
   const asked = (server: PveServer, node: string) => server.askedFor(JOURNAL(node)).map(({ params }) => params)
 
-  test('is asked at the node’s own endpoint, by range, cursor or number', async () => {
+  test('a journal is requested from the node’s own endpoint, by range, cursor or line count', async () => {
     const { watch, first } = await cluster()
     const before = asked(first, 'pve1').length
     await watch.journal('pve1', { sinceS: 10.5, untilS: 20 })
@@ -87,14 +87,14 @@ describe('a journal', () => {
     ])
   })
 
-  test('of a range the last lines', async () => {
+  test('a journal query with a range and a line count returns the last lines of the range', async () => {
     const { watch } = await cluster()
     const part = await watch.journal('pve1', { sinceS: 1, lastEntries: 2 })
     expect(part).toMatchObject({ ok: true, value: { truncated: true, endCursor: expect.any(String) } })
     expect(part.ok && part.value.lines).toHaveLength(2)
   })
 
-  test('that is huge: its end, whole lines, with the cursor to go on from', async () => {
+  test('a huge journal is truncated to its last complete lines, with the cursor to continue from', async () => {
     const lines = Array.from({ length: 20_000 }, (_, i) => `Nov 20 18:47:14 pve1 kernel: "${i}" \\ , ${'x'.repeat(80)}`)
     const data = [cursor(1), ...lines, cursor(2)]
     const { watch } = await cluster((_, { path }) => (path === JOURNAL('pve1') ? { data, gzip: true } : undefined))
@@ -105,7 +105,7 @@ describe('a journal', () => {
     expect(part.value.lines).toEqual(lines.slice(-part.value.lines.length))
   })
 
-  test('that has no end is given up', async () => {
+  test('reading an endless journal is aborted', async () => {
     const body = `{"data":["${'x'.repeat(4_000_000)}"]}`
     const { watch } = await cluster((_, { path }) => (path === JOURNAL('pve1') ? { body, gzip: true } : undefined))
     expect(await watch.journal('pve1', { sinceS: 1, maxBytes: 100_000 })).toMatchObject({
@@ -114,7 +114,7 @@ describe('a journal', () => {
     })
   })
 
-  test('of a node whose endpoint fails comes through another', async () => {
+  test('the journal of a node whose endpoint fails is read through another endpoint', async () => {
     const { watch, first, second } = await cluster((node, { path }) => {
       if (path !== JOURNAL('pve1') || node !== 'pve2') return undefined
       return { data: [cursor(1), 'proxied', cursor(2)] }
@@ -124,7 +124,7 @@ describe('a journal', () => {
     expect(asked(second, 'pve1')).toEqual([{ lastentries: '1' }])
   })
 
-  test('of a node that nobody reaches: what its own endpoint said, not what the proxy did', async () => {
+  test('the journal of an unreachable node fails with the error of its own endpoint, not that of the proxy', async () => {
     const { watch, first } = await cluster((node, { path }) =>
       path === JOURNAL('pve1') && node === 'pve2' ? { status: 595, reason: 'No route to host' } : undefined,
     )
@@ -132,7 +132,7 @@ describe('a journal', () => {
     expect(await watch.journal('pve1', {})).toMatchObject({ ok: false, code: 'unreachable' })
   })
 
-  test('that is not permitted is not asked for elsewhere', async () => {
+  test('a forbidden journal request is not retried on another endpoint', async () => {
     const { watch, second } = await cluster((_, { path }) =>
       /journal/.test(path) ? { status: 403, reason: 'Permission check failed (/nodes/pve1, Sys.Syslog)' } : undefined,
     )
@@ -148,7 +148,7 @@ describe('a journal', () => {
 describe('history', () => {
   const hour = { timeframe: 'hour', cf: 'AVERAGE' } as const
 
-  test('of a node, a guest where it is, and a storage', async () => {
+  test('history can be read for a node, a guest on its current node, and a storage', async () => {
     const { watch, first, second } = await cluster((_, { path }) =>
       path.endsWith('/rrddata') ? { data: [{ time: 60, cpu: '0.5' }] } : undefined,
     )
@@ -164,13 +164,16 @@ describe('history', () => {
     ])
   })
 
-  test.each(['qemu/999', 'pool/x', 'node', 'node/', 'storage/pve1'])('of %s there is none', async (target) => {
-    const { watch } = await cluster()
-    expect(await watch.history({ ...hour, target })).toMatchObject({ ok: false, code: 'not-found' })
-  })
+  test.each(['qemu/999', 'pool/x', 'node', 'node/', 'storage/pve1'])(
+    'the history of %s is reported as not found',
+    async (target) => {
+      const { watch } = await cluster()
+      expect(await watch.history({ ...hour, target })).toMatchObject({ ok: false, code: 'not-found' })
+    },
+  )
 })
 
-test('permissions', async () => {
+test('the privileges of the token are returned by path', async () => {
   const { watch } = await cluster()
   const outcome = await watch.permissions()
   expect(outcome.ok && outcome.value['/']).toContain('VM.PowerMgmt')
@@ -195,23 +198,23 @@ describe('starting a guest', () => {
     ['OK', true],
     ['WARNINGS: 1', true],
     ['VM 100 already running', false],
-  ])('ends when its task has: %s', async (exitStatus, ok) => {
+  ])('starting a guest finishes when its task ends with %s', async (exitStatus, ok) => {
     const { watch, clock, first } = await cluster(start([running, running, stopped(exitStatus)]))
     expect(await whilePassing(clock, begin(watch))).toEqual({ ok: true, value: { upid: UPID, exitStatus, ok } })
     const posts = first.asked.filter(({ method }) => method === 'POST')
     expect(posts.map(({ path, params }) => [path, params])).toEqual([['/nodes/pve1/qemu/100/status/start', {}]])
   })
 
-  test('goes on asking while its node cannot be asked', async () => {
+  test('a start task is still polled while its node is unreachable', async () => {
     const gone = { status: 595, reason: 'No route to host' }
     const { watch, clock } = await cluster(start([gone, gone, gone, stopped('OK')]))
     expect(await whilePassing(clock, begin(watch))).toMatchObject({ ok: true, value: { ok: true } })
   })
 
-  test('is not waited for for ever', async () => {
+  test('waiting for a start task times out', async () => {
     const { watch, clock, first } = await cluster(start([running]))
     const pending = begin(watch)
-    // The order itself is answered in real time, which a clock in a hurry would run away from.
+    // The start request completes in real time, so the fake clock must not advance until then.
     while (!first.asked.some(({ path }) => path.includes('qmstart'))) {
       await clock.pass(50)
       await setTimeout(10)
@@ -220,14 +223,14 @@ describe('starting a guest', () => {
     expect(outcome).toMatchObject({ ok: false, code: 'timeout', sentence: expect.stringMatching(/10 min.*may still/) })
   })
 
-  test('that may have arrived is not asked for a second time elsewhere', async () => {
+  test('a start request that may have arrived is not retried on another endpoint', async () => {
     const { watch, first, second } = await cluster(start([running], { hangUp: true }))
     expect(await begin(watch)).toMatchObject({ ok: false, code: 'unreachable' })
     const posts = [first, second].flatMap(({ asked }) => asked.filter(({ method }) => method === 'POST'))
     expect(posts).toHaveLength(1)
   })
 
-  test('on a node without quorum is refused there and asked for through one that has it', async () => {
+  test('a start request that a node without quorum rejects is retried through a node with quorum', async () => {
     const { watch, clock } = await cluster((node, asked) => {
       const refusal = { status: 500, reason: 'cluster not ready - no quorum?', data: null }
       return start([stopped('OK')], node === 'pve1' ? refusal : { data: UPID })(node, asked)
@@ -235,7 +238,7 @@ describe('starting a guest', () => {
     expect(await whilePassing(clock, begin(watch))).toMatchObject({ ok: true, value: { ok: true } })
   })
 
-  test('of what is not a guest', async () => {
+  test('starting a guest with an invalid ID fails without a request', async () => {
     const { watch, first } = await cluster()
     expect(await watch.act({ do: 'start-guest', guest: '100/../101', node: 'pve1' })).toMatchObject({
       ok: false,
@@ -244,12 +247,12 @@ describe('starting a guest', () => {
     expect(first.asked.filter(({ method }) => method === 'POST')).toEqual([])
   })
 
-  test('whose answer is not a task', async () => {
+  test('starting a guest fails if the response is not a task ID', async () => {
     const { watch } = await cluster(start([], { data: null }))
     expect(await begin(watch)).toMatchObject({ ok: false, code: 'malformed-answer' })
   })
 
-  test('that nobody waits for any more', async () => {
+  test('waiting for a start task ends when the caller cancels it', async () => {
     const { watch, clock } = await cluster(start([running]))
     const gone = new AbortController()
     const pending = watch.act({ do: 'start-guest', guest: 'qemu/100', node: 'pve1' }, gone.signal)
@@ -259,7 +262,7 @@ describe('starting a guest', () => {
   })
 })
 
-test('HA is disarmed and armed with what the schema asks for', async () => {
+test('HA is disarmed and armed with requests that match the API schema', async () => {
   const { watch, first, second } = await cluster((_, { method }) => (method === 'POST' ? { data: null } : undefined))
   expect(await watch.act({ do: 'quiet-ha', way: 'disarm' })).toEqual({ ok: true, value: undefined })
   expect(await watch.act({ do: 'arm-ha', way: 'disarm' })).toEqual({ ok: true, value: undefined })
@@ -270,7 +273,7 @@ test('HA is disarmed and armed with what the schema asks for', async () => {
   ])
 })
 
-test('a guest is stopped hard with what its version knows', async () => {
+test('a forced stop of a guest uses the parameters that the Proxmox version supports', async () => {
   const upid = 'UPID:pve1:000000E0:0004B660:6B009485:qmstop:100:watchdog@pve!eyes:'
   const refusal = { status: 400, reason: 'Parameter verification failed.', data: null }
   const { watch, first, clock } = await cluster((_, { method, path, params }) => {
@@ -293,7 +296,7 @@ describe('an action', () => {
   ]
   const upid = 'UPID:pve1:000000E0:0004B660:6B009485:qmshutdown:100:watchdog@pve!eyes:'
 
-  /** Every write is answered alike, and noted with the node that got it. */
+  /** Every write gets the same response, and is recorded with the node that received it. */
   async function carriedOut(action: ClusterAction, answer: Answer) {
     const writes: string[] = []
     const { watch } = await cluster((node, { method, path, params }) => {
@@ -332,7 +335,7 @@ describe('an action', () => {
     [{ do: 'shutdown-node', node: 'pve2', host: 'two', by: 'api' }, ['pve2: POST /nodes/pve2/status command=shutdown']],
     [{ do: 'wake', node: 'pve2', host: 'two' }, ['pve1: POST /nodes/pve2/wakeonlan']],
     [{ do: 'replicate', node: 'pve2', job: '100-0' }, ['pve2: POST /nodes/pve2/replication/100-0/schedule_now']],
-  ])('%j makes its calls in order, and stops at the first refusal', async (action, writes) => {
+  ])('the action %j makes its calls in order and stops at the first failure', async (action, writes) => {
     expect(await carriedOut(action, { data: upid })).toEqual({ ok: true, writes })
     expect(await carriedOut(action, { status: 403, data: null })).toEqual({ ok: false, writes: writes.slice(0, 1) })
   })

@@ -84,7 +84,7 @@ test('a failed migration quotes its cause, and not the warnings that every migra
   expect(await statusOf('migration aborted', SNAPSHOT)).toMatch(/says: "can't migrate local disk .* snapshot exists;/)
 })
 
-test('the cause is found at the end of a long log', async () => {
+test('the cause of a failed task is found at the end of a long log', async () => {
   const progress = Array.from({ length: 3_995 }, (_, index) => `drive-scsi0: transferred ${index} MiB`)
   expect(await statusOf('migration problems', [...progress, ...NOT_MOUNTED])).toMatch(/not mounted/)
 })
@@ -94,7 +94,7 @@ test('a failed start quotes what QEMU printed', async () => {
   expect(await statusOf(status, ["bridge 'vmbr1' does not exist", `TASK ERROR: ${status}`])).toMatch(/says: "bridge/)
 })
 
-test('the status stands alone if the log adds nothing or cannot be read', async () => {
+test('only the task status is reported if its log adds nothing or cannot be read', async () => {
   expect(await statusOf('got timeout', ['TASK ERROR: got timeout'])).toBe('got timeout')
   expect(await statusOf('got timeout', undefined)).toBe('got timeout')
 })

@@ -33,8 +33,8 @@ function polling(script: Script, options: { readonly once?: boolean; readonly no
 const ageMs = (poller: EndpointPoller, clock: ManualClock, section: Section) =>
   clock.now().monoMs - (poller.reads[section]?.at.monoMs ?? Number.NEGATIVE_INFINITY)
 
-describe('a node that answers', () => {
-  test('reports all sections in a minute; what it lacks or does not permit is an error of that section only', async () => {
+describe('a responding node', () => {
+  test('all sections of a node are read within a minute, and an unsupported or forbidden section fails alone', async () => {
     const { clock, poller } = polling(pveNode('pve1'))
     await clock.pass(61_000)
     expect(Object.keys(poller.reads).sort()).toEqual(SECTIONS.filter((section) => section !== 'ceph').sort())
@@ -52,7 +52,7 @@ describe('a node that answers', () => {
     await poller.close()
   })
 
-  test('is asked only what the schema of the API knows', async () => {
+  test('the poller sends only requests that match the API schema', async () => {
     const { clock, endpoint, poller } = polling(pveNode('pve1'))
     await clock.pass(120_000)
     const wrong = endpoint.asked.flatMap(({ method, path, params }) => violations(method, path, params))
@@ -61,10 +61,10 @@ describe('a node that answers', () => {
     await poller.close()
   })
 
-  test('is asked at a steady rhythm: in an hour so many times, and never for what nobody needs', async () => {
+  test('the poller makes the expected number of requests per hour, and no unneeded ones', async () => {
     const { clock, poller, calls, endpoint } = polling(pveNode('pve1'))
     await clock.pass(3_600_000)
-    // Each interval is drawn between nine tenths and the whole of it: here 0.95.
+    // Each interval is a random 0.9 to 1 times the poll interval, and 0.95 in this test.
     expect(calls('/cluster/status')).toBeCloseTo(3600 / 14.25, -1)
     expect(calls('/cluster/tasks')).toBeCloseTo(3600 / 28.5, -1)
     expect(calls('/cluster/config/nodes')).toBeCloseTo(3600 / 57, -1)
@@ -77,7 +77,7 @@ describe('a node that answers', () => {
     await poller.close()
   })
 
-  test('has views that are never older than two polls', async () => {
+  test('the view of a responding node is never older than two polls', async () => {
     const { clock, poller } = polling(pveNode('pve1'))
     await clock.pass(20_000)
     for (let second = 0; second < 300; second += 1) {
@@ -89,7 +89,7 @@ describe('a node that answers', () => {
     await poller.close()
   })
 
-  test('is asked for what is the same everywhere only if it is the one', async () => {
+  test('cluster-wide sections are polled only on the chosen endpoint', async () => {
     const { clock, poller, calls, wanted } = polling(pveNode('pve1'), { once: false })
     await clock.pass(120_000)
     expect(calls('/cluster/config/nodes') + calls('/cluster/backup') + calls('/cluster/ceph/status')).toBe(0)
@@ -100,7 +100,7 @@ describe('a node that answers', () => {
     await poller.close()
   })
 
-  test('and a section that hangs delays no quick one', async () => {
+  test('a section that hangs does not delay the quick sections', async () => {
     const slow = (asked: Asked) => (/storage|replication|services/.test(asked.path) ? HANGS : undefined)
     const { clock, poller } = polling(pveNode('pve1', slow))
     await clock.pass(120_000)
@@ -112,7 +112,7 @@ describe('a node that answers', () => {
 })
 
 describe('a node that dies', () => {
-  test('is asked one question at a time and at least every two polls; its last words stay, with their age', async () => {
+  test('a dead node gets one request at a time, at least every two polls, and its last data is kept with its age', async () => {
     const { clock, endpoint, poller, calls } = polling(pveNode('pve1'))
     await clock.pass(60_000)
     endpoint.script = () => HANGS
@@ -130,7 +130,7 @@ describe('a node that dies', () => {
     await poller.close()
   })
 
-  test('and comes back is asked for everything that is due at once', async () => {
+  test('a node that comes back is polled immediately for all due sections', async () => {
     const { clock, endpoint, poller } = polling(pveNode('pve1'))
     await clock.pass(60_000)
     endpoint.script = () => ({ hangUp: true })
@@ -143,7 +143,7 @@ describe('a node that dies', () => {
     await poller.close()
   })
 
-  test('or was never there has an error for every section', async () => {
+  test('a node that never responded has an error for every section', async () => {
     const { clock, poller, endpoint } = polling(() => ({ hangUp: true }))
     await clock.pass(60_000)
     expect(Object.keys(poller.errors)).toHaveLength(SECTIONS.length)
@@ -153,11 +153,11 @@ describe('a node that dies', () => {
   })
 })
 
-describe('without the right to see how the cluster stands', () => {
+describe('without permission to read the cluster status', () => {
   const forbidden: Script = ({ path }) =>
     path === '/cluster/status' ? { status: 403, reason: 'Permission check failed (/, Sys.Audit)' } : undefined
 
-  test('a node whose name is configured reports the rest', async () => {
+  test('if the cluster status is forbidden, a node with a configured name still reports the other sections', async () => {
     const { clock, poller } = polling(pveNode('pve1', forbidden), { node: 'pve1' })
     await clock.pass(61_000)
     expect(poller.errors.status?.code).toBe('forbidden')
@@ -166,7 +166,7 @@ describe('without the right to see how the cluster stands', () => {
     await poller.close()
   })
 
-  test('another reports nothing, and why', async () => {
+  test('if the cluster status is forbidden, a node without a configured name reports only that error', async () => {
     const { clock, poller } = polling(pveNode('pve1', forbidden))
     await clock.pass(61_000)
     expect(poller.errors.resources).toMatchObject({ code: 'forbidden', sentence: expect.stringMatching(/Sys\.Audit/) })
@@ -174,7 +174,7 @@ describe('without the right to see how the cluster stands', () => {
   })
 })
 
-test('another machine at the same address: what the former said of itself is forgotten', async () => {
+test('the data of a node is discarded when a different node responds at its address', async () => {
   const { clock, endpoint, poller } = polling(pveNode('pve1'))
   await clock.pass(61_000)
   endpoint.script = (asked) => (asked.path === '/cluster/status' ? pveNode('pve2')(asked) : { hangUp: true })
@@ -184,7 +184,7 @@ test('another machine at the same address: what the former said of itself is for
   await poller.close()
 })
 
-test('a refresh asks at once', async () => {
+test('a refresh polls the given sections immediately', async () => {
   const { clock, poller, calls } = polling(pveNode('pve1'))
   await clock.pass(61_000)
   const before = calls('/cluster/resources')
@@ -194,7 +194,7 @@ test('a refresh asks at once', async () => {
   await poller.close()
 })
 
-test('what was asked later and is there already is not replaced by what was asked before', async () => {
+test('the response to an older request does not replace that of a newer one', async () => {
   const { clock, endpoint, poller } = polling(pveNode('pve1'))
   await clock.pass(61_000)
   endpoint.script = pveNode('pve1', ({ path }) => (path === '/cluster/resources' ? HANGS : undefined))
@@ -207,7 +207,7 @@ test('what was asked later and is there already is not replaced by what was aske
   await poller.close()
 })
 
-test('closing ends every sleep and every call', async () => {
+test('closing the poller ends all sleeps and calls', async () => {
   const { clock, endpoint, poller, changes } = polling(
     pveNode('pve1', ({ path }) => (/ha/.test(path) ? HANGS : undefined)),
   )

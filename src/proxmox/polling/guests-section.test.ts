@@ -33,7 +33,7 @@ function section(
   return { clock, endpoint, read }
 }
 
-test('500 guests are known after twenty looks, and then hardly asked for an hour', async () => {
+test('the settings of 500 guests are read within twenty polls, and then rarely for an hour', async () => {
   const { clock, read } = section()
   const rows = guests(500)
   const each: number[] = []
@@ -48,7 +48,7 @@ test('500 guests are known after twenty looks, and then hardly asked for an hour
   expect((await read(rows)).configs).toBe(25)
 })
 
-test('one whose row changed is asked next, before those whose hour is over', async () => {
+test('a guest whose resource row changed is read before those whose data has expired', async () => {
   const { clock, read } = section()
   await read(guests(10))
   expect((await read(guests(10))).configs).toBe(0)
@@ -57,7 +57,7 @@ test('one whose row changed is asked next, before those whose hour is over', asy
   expect(asked[0]?.path).toBe('/nodes/pve1/qemu/107/config')
 })
 
-test('those of other nodes are not asked, and one that moved away is forgotten', async () => {
+test('guests on other nodes are not read, and a guest that moved away is dropped', async () => {
   const { read } = section()
   await read(guests(3))
   const { value, asked } = await read(guests(3, ({ vmid }) => (vmid === 101 ? { node: 'pve2' } : {})))
@@ -65,7 +65,7 @@ test('those of other nodes are not asked, and one that moved away is forgotten',
   expect(Object.keys(value ?? {})).toEqual(['qemu/100', 'qemu/102'])
 })
 
-test('before the resources were read nothing is asked, and nothing reported', async () => {
+test('no guest is read or reported before the resources are known', async () => {
   const reader = new GuestsSection(() => 0)
   const clock = new ManualClock()
   const ask = () => Promise.reject(new Error('nothing is asked'))
@@ -79,19 +79,19 @@ describe('addresses', () => {
     return { data: { result: [{ 'ip-addresses': [{ 'ip-address': '10.0.0.5' }, { 'ip-address': '10.0.0.7' }] }] } }
   }
 
-  test('of the settings, the agent and the container, each once', async () => {
+  test('the addresses from the settings, the agent and the container are merged without duplicates', async () => {
     const { value, asked } = await section(script).read(guests(5))
     expect(value?.['qemu/100']?.addresses).toEqual(['10.0.0.5', '10.0.0.7'])
     expect(value?.['lxc/104']?.addresses).toEqual(['10.0.0.5', '10.0.0.6'])
     expect(asked.flatMap(({ method, path, params }) => violations(method, path, params))).toEqual([])
   })
 
-  test('are not asked of one that does not run', async () => {
+  test('addresses are not requested from a stopped guest', async () => {
     const { asked } = await section(script).read(guests(5, () => ({ status: 'stopped' })))
     expect(asked).toHaveLength(5)
   })
 
-  test('an agent that may not be asked is left alone for an hour, and is not an error', async () => {
+  test('a forbidden agent request is not an error and is not repeated for an hour', async () => {
     const forbidden: Script = (asked) => (/agent/.test(asked.path) ? { status: 403, reason: 'no' } : script(asked))
     const { clock, read } = section(forbidden)
     const first = await read(guests(3))
@@ -102,8 +102,8 @@ describe('addresses', () => {
   })
 })
 
-describe('what fails', () => {
-  test('for one guest spoils no other', async () => {
+describe('failures', () => {
+  test('a failure to read one guest does not affect the others', async () => {
     const { read } = section(({ path }) =>
       /101/.test(path)
         ? { status: 500, reason: "Configuration file 'nodes/pve1/qemu-server/101.conf' does not exist" }
@@ -114,7 +114,7 @@ describe('what fails', () => {
     expect(Object.keys(value ?? {})).toEqual(['qemu/100', 'qemu/102'])
   })
 
-  test('for all is reported at once, and not asked for each', async () => {
+  test('a failure that affects all guests is reported immediately, without trying each guest', async () => {
     const { read } = section(() => ({ status: 403, reason: 'Permission check failed (/vms/100, VM.Audit)' }))
     const { outcome, asked } = await read(guests(30))
     expect(outcome).toMatchObject({ ok: false, code: 'forbidden' })

@@ -39,7 +39,7 @@ function node() {
 
 const cursor = (boot: string) => ({ data: [`s=ab;i=1;b=${boot};m=1;t=1;x=1`, `s=ab;i=2;b=${boot};m=1;t=1;x=1`] })
 
-test('the boot id is asked for once a boot, by one line: 0 lines would be all of them', async () => {
+test('the boot ID is read once per boot from one journal line, because 0 would request all lines', async () => {
   const { read, pass, journals } = node()
   for (let i = 0; i < 10; i += 1) {
     expect((await read())?.bootId).toBe('571ed45b8fdd4c1e8ffb25745dce631b')
@@ -48,7 +48,7 @@ test('the boot id is asked for once a boot, by one line: 0 lines would be all of
   expect(journals().map(({ params }) => params)).toEqual([{ lastentries: '1' }])
 })
 
-test('and again after a reboot, also one that nobody saw', async () => {
+test('the boot ID is read again after a reboot, even one that was not observed', async () => {
   const { clock, reported, read, pass, journals } = node()
   reported.journal = cursor('aa')
   expect((await read())?.bootId).toBe('aa')
@@ -56,7 +56,7 @@ test('and again after a reboot, also one that nobody saw', async () => {
   reported.uptimeS = 5
   expect((await read())?.bootId).toBe('bb')
   reported.journal = cursor('cc')
-  // Away for an hour, and up for longer than it was before.
+  // The node is unreachable for an hour, and then has a higher uptime than before.
   await clock.pass(3_600_000)
   reported.uptimeS = 3_000
   expect((await read())?.bootId).toBe('cc')
@@ -65,7 +65,7 @@ test('and again after a reboot, also one that nobody saw', async () => {
   expect(journals()).toHaveLength(3)
 })
 
-test('without Sys.Syslog there is none, and it is asked for again now and then', async () => {
+test('without Sys.Syslog there is no boot ID, and it is requested again periodically', async () => {
   const { reported, read, pass, journals } = node()
   reported.journal = { status: 403, reason: 'Permission check failed (/nodes/pve1, Sys.Syslog)' }
   for (let i = 0; i < 40; i += 1) {

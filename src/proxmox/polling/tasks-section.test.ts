@@ -15,7 +15,7 @@ type Row = {
 
 const FINISHED = ['INFO: Starting Backup of VM 100 (qemu)', 'INFO: Finished Backup of VM 100 (00:00:20)', 'TASK OK']
 
-/** Two endpoints of one cluster. `log` answers for the log of a task. */
+/** Creates two endpoints of one cluster. `log` returns the log of a task. */
 function cluster(log: (upid: string, start: number) => readonly string[] | Answer = () => FINISHED) {
   const clock = new ManualClock()
   const nowS = clock.now().wallMs / 1000
@@ -41,7 +41,7 @@ function cluster(log: (upid: string, start: number) => readonly string[] | Answe
   return { clock, state, look, asked, dump, endpoint }
 }
 
-test('a log is read once, whichever endpoint lists its task, and only where the list does not say enough', async () => {
+test('a task log is read once across all endpoints, and only if the task list is not enough', async () => {
   const { state, look, asked, dump, endpoint } = cluster()
   state.rows = [
     dump(1),
@@ -59,7 +59,7 @@ test('a log is read once, whichever endpoint lists its task, and only where the 
   expect(endpoint.asked.flatMap(({ method, path, params }) => violations(method, path, params))).toEqual([])
 })
 
-test('many logs are read a few at a time, the newest first; until then they are unread', async () => {
+test('many task logs are read a few at a time, newest first, and the rest are marked as unread', async () => {
   const { state, look, asked, dump } = cluster()
   state.rows = Array.from({ length: 12 }, (_, i) => dump(12 - i))
   const unread = (tasks: readonly Task[]) => tasks.filter(({ log }) => log === 'unread').length
@@ -69,7 +69,7 @@ test('many logs are read a few at a time, the newest first; until then they are 
   expect(unread(await look())).toBe(0)
 })
 
-test('a long log is read in parts, over several looks', async () => {
+test('a long task log is read in pages over several polls', async () => {
   const long = Array.from({ length: 13_000 }, (_, i) => `INFO: ${i} %`)
   const all = [...FINISHED.slice(0, 2), ...long, 'ERROR: Backup of VM 101 failed - full', 'TASK ERROR: job errors']
   const { state, look, dump } = cluster((_, start) => all.slice(start, start + 2_000))
@@ -86,7 +86,7 @@ test('an endless log is read for 100,000 lines, and counts as incomplete', async
   expect(asked()).toHaveLength(100_000 / 2_000)
 })
 
-test('a log that cannot be had is given up, and that of a node that is away asked for seldom', async () => {
+test('an unreadable task log is abandoned, and the log of an unreachable node is retried rarely', async () => {
   const refused = cluster(() => ({ status: 403, reason: 'Permission check failed' }))
   refused.state.rows = [refused.dump(1)]
   expect((await refused.look())[0]?.log).toEqual({ whole: false, guests: {} })
@@ -99,7 +99,7 @@ test('a log that cannot be had is given up, and that of a node that is away aske
   expect(away.asked()).toHaveLength(1)
 })
 
-test('what has left the short list is remembered; what ran until then is looked after', async () => {
+test('tasks that leave the list are remembered, and the result of a running one is read from its log', async () => {
   const { state, look, dump } = cluster()
   const running = dump(2, { endtime: undefined, status: undefined })
   state.rows = [running, dump(1)]
@@ -113,7 +113,7 @@ test('what has left the short list is remembered; what ran until then is looked 
   ])
 })
 
-test('what another node has not heard of yet has not ended', async () => {
+test('a task that another node does not list yet is not treated as ended', async () => {
   const { state, look, dump } = cluster(() => FINISHED.slice(0, 1))
   const running = dump(1, { endtime: undefined, status: undefined })
   state.rows = [running]

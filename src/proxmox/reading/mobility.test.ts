@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { readConfinement, readMobility } from './mobility.ts'
 
-test('a CD, a host disk and a mapped device tie a VM; cloud-init and a device that migrates do not', () => {
+test('a local CD, a host disk and a mapped device prevent a VM from migrating, but cloud-init and a migratable device do not', () => {
   const mobility = readMobility(
     { scsi0: 'nas:100/vm-100-disk-0.raw', unused0: 'tank:vm-100-disk-1' },
     {
@@ -27,7 +27,7 @@ test('a CD, a host disk and a mapped device tie a VM; cloud-init and a device th
   })
 })
 
-test('devices and bind mounts tie a container, unless every node has them', () => {
+test('devices and bind mounts prevent a container from migrating, unless every node has them', () => {
   const lxc = [['lxc.mount.entry', '/dev/dri dev/dri none bind']]
   const config = { dev0: '/dev/ttyUSB0', dev1: 'path=/dev/net/tun', mp0: '/a,mp=/a', mp1: '/b,mp=/b,shared=1', lxc }
   expect(readMobility(config, {})?.ties).toEqual([
@@ -37,7 +37,7 @@ test('devices and bind mounts tie a container, unless every node has them', () =
   ])
 })
 
-test('only a strict rule that is in force confines, and rules of unknown types are ignored', () => {
+test('only an active strict HA rule restricts a guest, and rules of unknown types are ignored', () => {
   const rule = { type: 'node-affinity', resources: 'vm:100,vm:1000', nodes: 'pve1:2,pve2', strict: 1 }
   const others = [{ type: 'new' }, { ...rule, strict: 0 }, { ...rule, disable: 1 }, { ...rule, errors: {} }]
   expect(readConfinement('vm:100', others)).toBeUndefined()

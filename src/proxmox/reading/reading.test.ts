@@ -21,7 +21,7 @@ import { readKernels, readPending } from './updates.ts'
 import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
-test('no reader throws, whatever the answer is', () => {
+test('no parser throws on arbitrary input', () => {
   const readers = [
     readCeph,
     readCertificates,
@@ -70,7 +70,7 @@ test('no reader throws, whatever the answer is', () => {
   )
 })
 
-test('a node that is in no cluster is quorate by itself', () => {
+test('a standalone node counts as quorate', () => {
   const only = [{ type: 'node', name: 'pve', local: 1, online: '1', nodeid: 0, ip: '10.0.0.1' }]
   expect(readClusterStatus(only)).toEqual({
     quorate: true,
@@ -80,7 +80,7 @@ test('a node that is in no cluster is quorate by itself', () => {
 })
 
 describe('numbers and booleans', () => {
-  test('may be strings', () => {
+  test('numbers and booleans are accepted as strings', () => {
     expect(readVotes([{ name: 'a', nodeid: '7', quorum_votes: '2' }])).toEqual([{ node: 'a', nodeId: 7, votes: 2 }])
     expect(readStorage([{ storage: 'nas', enabled: '1', active: '0', shared: true, used: '5', total: 'x' }])).toEqual([
       {
@@ -96,7 +96,7 @@ describe('numbers and booleans', () => {
     ])
   })
 
-  test('a row without what names it is passed over', () => {
+  test('a row without its identifying field is skipped', () => {
     expect(readResources([{ type: 'qemu' }, { type: 'sdn', sdn: 'x' }, 7, null])).toEqual({
       guests: [],
       nodes: [],
@@ -107,20 +107,20 @@ describe('numbers and booleans', () => {
 })
 
 describe('the QDevice', () => {
-  test('that does not reach its server has failed, though the cluster says that it is quorate', () => {
+  test('a QDevice that cannot reach its server counts as failed, even if the cluster is quorate', () => {
     expect(readQDevice({ State: 'Connect failed', Algorithm: 'Fifty-Fifty split' })?.state).toBe('failed')
   })
-  test('of which nothing is reported is none', () => {
+  test('an empty QDevice response means that there is no QDevice', () => {
     expect(readQDevice({})).toEqual({ state: 'none', words: 'none' })
   })
-  test('of another state is not known', () => {
+  test('an unrecognized QDevice state is reported as unknown', () => {
     expect(readQDevice({ State: 'Daydreaming' })?.state).toBe('unknown')
     expect(readQDevice({ Algorithm: 'LMS' })?.state).toBe('unknown')
   })
 })
 
 describe('HA', () => {
-  test('an LRM that is not heard of: its state is what the manager has last', () => {
+  test('an LRM with an old timestamp gets its last state from the manager status', () => {
     const words = 'pve3 (old timestamp - dead?, watchdog standby, Fri Nov 20 18:47:26 2026)'
     const current = [{ type: 'lrm', node: 'pve3', status: words, timestamp: 17 }]
     const manager = {
@@ -135,7 +135,7 @@ describe('HA', () => {
     expect(readHa(current, undefined)?.lrms[0]?.state).toBe('unknown')
   })
 
-  test('before 9.2: no word of the watchdog, which an active LRM holds, and none of fencing', () => {
+  test('before 9.2, an active LRM is assumed to hold its watchdog, and the fencing state is unknown', () => {
     const current = [{ type: 'lrm', node: 'a', status: 'a (active, Fri Nov 20 18:47:26 2026)', timestamp: '17' }]
     expect(readHa(current, {})).toEqual({
       quorate: false,
@@ -148,7 +148,7 @@ describe('HA', () => {
     })
   })
 
-  // What Status.pm makes of each state and mode, from pve-ha-manager 3.6.1 to 5.2.0.
+  // These are the texts that Status.pm produces for each state and mode in pve-ha-manager 3.6.1 to 5.2.0.
   test.each([
     ['disarm mode, watchdog released, ', 'wait_for_agent_lock', 'standby'],
     ['disarm mode, watchdog released, ', undefined, 'standby'],
@@ -164,7 +164,7 @@ describe('HA', () => {
     ['restart mode, watchdog active, ', 'active', 'active'],
     ['old timestamp - dead?, watchdog standby, ', 'active', 'unknown'],
     ['old timestamp - dead?, ', 'wait_for_agent_lock', 'standby'],
-  ])('an LRM that is called (%s...) and wrote %s: its watchdog is %s', (words, state, watchdog) => {
+  ])('an LRM with the status text (%s...) and the state %s has a watchdog that is %s', (words, state, watchdog) => {
     const status = `a (${words}Fri Dec 18 00:44:55 2026)`
     const manager = state === undefined ? undefined : { lrm_status: { a: { state } } }
     expect(readHa([{ type: 'lrm', node: 'a', status, timestamp: 17 }], manager)?.lrms[0]?.watchdog).toBe(watchdog)
@@ -178,13 +178,13 @@ describe('HA', () => {
     expect(readHa([lrm, service('freeze')], manager)?.lrms[0]?.watchdog).toBe('standby')
   })
 
-  test('disarmed, with what becomes of the services', () => {
+  test('disarmed HA is reported together with its resource mode', () => {
     const current = [{ type: 'fencing', 'armed-state': 'disarmed', resource_mode: 'freeze' }]
     expect(readHa(current, {})).toMatchObject({ armed: 'disarmed', resourceMode: 'freeze' })
   })
 })
 
-test('backup jobs: old ones have days and a time', () => {
+test('the schedule of an old backup job is built from its days and start time', () => {
   const jobs = [
     { id: 'backup-1', schedule: 'sat 03:00', 'next-run': '1795219200', enabled: '0' },
     { id: 'old', dow: 'mon,tue', starttime: '02:00' },
@@ -198,7 +198,7 @@ test('backup jobs: old ones have days and a time', () => {
   })
 })
 
-test('replication that fails', () => {
+test('a failing replication job is parsed with its error and failure count', () => {
   const job = { id: '100-0', source: 'a', target: 'b', fail_count: '3', error: 'no route', last_sync: 5, duration: 1.5 }
   expect(readReplication([job])).toEqual([
     {
@@ -217,7 +217,7 @@ test('replication that fails', () => {
   ])
 })
 
-test('replication that somebody disabled, or that is on its way out', () => {
+test('a replication job that is disabled or being removed is marked as idle', () => {
   const idle = (more: object) => readReplication([{ id: '100-0', ...more }])?.[0]?.idle
   expect([{ disable: 1 }, { disable: '1' }, { disable: 0 }, {}].map(idle)).toEqual([
     'disabled',
@@ -231,7 +231,7 @@ test('replication that somebody disabled, or that is on its way out', () => {
 describe('kernels', () => {
   const installed = (...names: string[]) => names.map((Package) => ({ Package, CurrentState: 'Installed' }))
 
-  test('the newest by number, not by letter; packages that only draw kernels in do not count', () => {
+  test('the newest kernel is chosen numerically, and metapackages are ignored', () => {
     const packages = [
       ...installed('proxmox-kernel-6.8.12-9-pve-signed', 'proxmox-kernel-6.8.12-10-pve-signed', 'proxmox-kernel-6.11'),
       ...installed('proxmox-kernel-helper', 'pve-kernel-5.15.102-1-pve'),
@@ -242,7 +242,7 @@ describe('kernels', () => {
   })
 })
 
-test('a running task has no end and no status; warnings are no failure', () => {
+test('a running task has no end time or status, and a task with warnings counts as successful', () => {
   const running = [{ upid: 'UPID:a:1', node: 'a', starttime: 3, status: 'RUNNING' }]
   expect(readTasks(running)?.[0]).not.toHaveProperty('status')
   expect(readTaskEnd('u', { status: 'running' })).toBe('running')
@@ -255,7 +255,7 @@ test('a running task has no end and no status; warnings are no failure', () => {
   expect(readTaskEnd('u', { status: 'stopped' })).toMatchObject({ exitStatus: 'unknown', ok: false })
 })
 
-test('Ceph: the checks with their words', () => {
+test('Ceph health checks are parsed with their messages', () => {
   const checks = { OSD_DOWN: { severity: 'HEALTH_WARN', summary: { message: '1 osds down' } }, MON_DOWN: {} }
   expect(readCeph({ health: { status: 'HEALTH_WARN', checks } })).toEqual({
     health: 'HEALTH_WARN',
@@ -264,14 +264,14 @@ test('Ceph: the checks with their words', () => {
   expect(readCeph({ health: { status: 'HEALTH_FINE' } })?.health).toBe('unknown')
 })
 
-test('a certificate', () => {
+test('certificates are parsed, and one without an expiry date is skipped', () => {
   expect(readCertificates([{ filename: 'pve-ssl.pem', notafter: '17', subject: 'CN=a' }, { filename: 'x' }])).toEqual([
     { file: 'pve-ssl.pem', notAfterS: 17, subject: 'CN=a' },
   ])
 })
 
 describe('a guest’s settings', () => {
-  test('its addresses, without those that every machine has', () => {
+  test('the addresses of a guest exclude loopback and link-local ones', () => {
     const config = {
       ipconfig0: 'ip=10.0.0.5/24,gw=10.0.0.1,ip6=2001:DB8::5/64',
       ipconfig1: 'ip=dhcp',
@@ -301,7 +301,7 @@ describe('a guest’s settings', () => {
     expect(readContainerAddresses([{ name: 'eth0', inet: '10.0.0.8/24', inet6: 'fe80::2/64' }])).toEqual(['10.0.0.8'])
   })
 
-  test('the storages that it needs, and none for a device, an empty drive or a bind mount', () => {
+  test('the storages of a guest exclude devices, empty drives and bind mounts', () => {
     const machine = {
       scsi0: 'ceph-rbd:vm-100-disk-0,size=32G',
       scsi1: '/dev/disk/by-id/wwn-0x5000,size=1T',
@@ -326,17 +326,17 @@ describe('a journal', () => {
   const start = 's=ab;i=1;b=cc;m=1;t=2;x=3'
   const end = 's=ab;i=9;b=dd;m=1;t=2;x=3'
 
-  test('inside another data', () => {
+  test('a journal that is nested in a second data field is parsed', () => {
     const answer = JSON.stringify({ success: 1, data: { success: true, data: [start, 'one', end] } })
     expect(readJournal(answer, 0)).toMatchObject({ lines: ['one'], startCursor: start, endCursor: end, bootId: 'dd' })
   })
 
-  test('without entries', () => {
+  test('a journal without entries is parsed as empty', () => {
     expect(readJournal('{"data":[]}', 0)).toEqual({ lines: [], truncated: false })
     expect(readJournal(JSON.stringify({ data: [start] }), 0)).toMatchObject({ lines: [], startCursor: start })
   })
 
-  test('whose beginning is missing, anywhere: only whole lines, and its end', () => {
+  test('a journal that is cut at any position yields only complete lines and its end', () => {
     const line = fc.oneof(fc.string(), fc.constantFrom('a", "b', '\\', '\\"', '","', '"]', 'x\\","y', '"'))
     fc.assert(
       fc.property(fc.array(line, { maxLength: 8 }), fc.nat(), (lines, at) => {
@@ -349,7 +349,7 @@ describe('a journal', () => {
     )
   })
 
-  test('of which most was left out is reported as truncated', () => {
+  test('a journal of which most was dropped is reported as truncated', () => {
     const answer = JSON.stringify({ data: [start, 'one', 'two', end] })
     expect(readJournal(answer.slice(10), 10)).toEqual({
       lines: ['one', 'two'],
@@ -360,7 +360,7 @@ describe('a journal', () => {
   })
 })
 
-test('history: null and missing values are left out, points are in order', () => {
+test('history points are sorted, and null and missing values are omitted', () => {
   const points = [{ time: 20, cpu: '0.5', mem: null }, { time: 10 }, { cpu: 1 }]
   expect(readHistory(points)).toEqual([
     { timeS: 10, values: {} },
@@ -368,6 +368,6 @@ test('history: null and missing values are left out, points are in order', () =>
   ])
 })
 
-test('permissions: what is not inherited further is had all the same', () => {
+test('a privilege that does not propagate still counts as granted', () => {
   expect(readPermissions({ '/': { 'Sys.Audit': 1, 'Sys.Syslog': 0 } })).toEqual({ '/': ['Sys.Audit', 'Sys.Syslog'] })
 })

@@ -18,10 +18,10 @@ import { readKernels, readPending } from './updates.ts'
 import { readVersion } from './version.ts'
 import { readVotes } from './votes.ts'
 
-describe('the answers of a healthy cluster', () => {
+describe('recorded responses of a healthy cluster', () => {
   const data = (name: string) => recorded(`healthy/${name}`)
 
-  test('how it stands', () => {
+  test('the recorded cluster status is parsed', () => {
     expect(readClusterStatus(data('cluster_status'))).toEqual({
       name: 'lab',
       quorate: true,
@@ -34,7 +34,7 @@ describe('the answers of a healthy cluster', () => {
     })
   })
 
-  test('version, votes and QDevice', () => {
+  test('the recorded version, votes and QDevice are parsed', () => {
     expect(readVersion(data('version'))).toEqual({ version: '9.2.11', release: '9.2', repoId: '14a22df3deadbeef' })
     expect(readVersion(data('nodes_pve1_version'))?.release).toBe('9.2')
     expect(readVotes(data('cluster_config_nodes'))).toEqual([
@@ -52,7 +52,7 @@ describe('the answers of a healthy cluster', () => {
     })
   })
 
-  test('HA, with how the manager sees the nodes', () => {
+  test('the recorded HA status is parsed with the node states of the manager', () => {
     const ha = readHa(data('cluster_ha_status_current'), data('cluster_ha_status_manager_status'))
     expect(ha).toEqual({
       quorate: true,
@@ -81,7 +81,7 @@ describe('the answers of a healthy cluster', () => {
     expect(readHa(data('cluster_ha_status_current'), undefined)?.nodeStates).toEqual({})
   })
 
-  test('resources: four guests, three nodes, three storages, and nothing of the rest', () => {
+  test('the recorded resources yield four guests, three nodes, three storages and nothing else', () => {
     const resources = readResources(data('cluster_resources'))
     expect(resources?.guests.map(({ id }) => id)).toEqual(['qemu/100', 'qemu/101', 'qemu/102', 'qemu/103'])
     expect(resources?.guests[0]).toEqual({
@@ -124,7 +124,7 @@ describe('the answers of a healthy cluster', () => {
     })
   })
 
-  test('tasks of the cluster and of a node', () => {
+  test('the recorded tasks of the cluster and of a node are parsed', () => {
     const tasks = readTasks(data('cluster_tasks'))
     expect(tasks?.length).toBeGreaterThan(5)
     expect(tasks?.[0]).toEqual({
@@ -140,7 +140,7 @@ describe('the answers of a healthy cluster', () => {
     expect(readTasks(data('nodes_pve1_tasks'))?.some(({ status }) => status === 'WARNINGS: 1')).toBe(true)
   })
 
-  test('backups and replication', () => {
+  test('the recorded backup and replication jobs are parsed', () => {
     const backups = readBackups(data('cluster_backup'), data('cluster_backup-info_not-backed-up'))
     expect(backups?.jobs).toEqual([])
     expect(backups?.notBackedUp).toContainEqual({ id: 'qemu/101', vmid: 101, name: 'db1' })
@@ -148,7 +148,7 @@ describe('the answers of a healthy cluster', () => {
     expect(readReplication(data('cluster_replication'))).toEqual([])
   })
 
-  test('a node by itself', () => {
+  test('the recorded status of a node is parsed', () => {
     expect(readNode(data('nodes_pve1_status'))).toEqual({
       uptimeS: 3397,
       kernel: '6.18.44-fc-v669',
@@ -180,7 +180,7 @@ describe('the answers of a healthy cluster', () => {
     })
   })
 
-  test('updates: 0 pending would not be the same as none known', () => {
+  test('the recorded updates distinguish none pending from unknown', () => {
     const pending = readPending(data('nodes_pve1_apt_update'))
     expect(pending?.length).toBeGreaterThan(5)
     expect(pending?.[0]).toEqual({
@@ -192,7 +192,7 @@ describe('the answers of a healthy cluster', () => {
     expect(readKernels(data('nodes_pve1_apt_versions'))).toEqual({})
   })
 
-  test('a guest’s settings', () => {
+  test('the recorded settings of a guest are parsed', () => {
     expect(readGuestConfig(data('nodes_pve1_qemu_100_config'))).toEqual({
       onboot: true,
       order: 1,
@@ -206,7 +206,7 @@ describe('the answers of a healthy cluster', () => {
     })
   })
 
-  test('history, permissions and journal', () => {
+  test('the recorded history, permissions and journal are parsed', () => {
     const points = readHistory(data('nodes_pve1_rrddata_timeframe_hour'))
     expect(points?.[0]).toEqual({ timeS: 1_795_196_880, values: {} })
     expect(points?.find(({ timeS }) => timeS === 1_795_199_040)?.values).toMatchObject({ maxcpu: 2, swapused: 0 })
@@ -219,10 +219,10 @@ describe('the answers of a healthy cluster', () => {
   })
 })
 
-describe('the answers of a cluster whose third node is down', () => {
+describe('recorded responses of a cluster whose third node is down', () => {
   const data = (name: string) => recorded(`nodedown/${name}`)
 
-  test('it is offline, though its HA state says online, and its storage available', () => {
+  test('a dead node is offline, even though HA lists it as online and its storage as available', () => {
     expect(readClusterStatus(data('cluster_status'))?.members).toContainEqual(
       expect.objectContaining({ name: 'pve3', online: false }),
     )
@@ -233,7 +233,7 @@ describe('the answers of a cluster whose third node is down', () => {
     expect(resources?.storages).toContainEqual(expect.objectContaining({ id: 'storage/pve3/local' }))
   })
 
-  test('everything else is read as ever', () => {
+  test('the other sections are parsed normally while a node is down', () => {
     expect(readHa(data('cluster_ha_status_current'), undefined)?.lrms).toHaveLength(3)
     expect(readTasks(data('cluster_tasks'))?.length).toBeGreaterThan(5)
     expect(readQDevice(data('cluster_config_qdevice'))?.state).toBe('connected')

@@ -54,11 +54,11 @@ describe('the log of a backup job', () => {
       { guests: { 999: { ok: false, why: "unable to find VM '999'" } } },
     ],
     ['that is no longer there', ['unable to open file - No such file or directory'], { guests: {} }],
-  ])('%s', (_, lines, expected) => {
+  ])('a backup log is parsed: %s', (_, lines, expected) => {
     expect(readTaskLog(lines, true)).toMatchObject({ whole: true, ...expected })
   })
 
-  it('that was not read to its end does not say that the last guest failed', () => {
+  it('a partly read backup log does not mark its last guest as failed', () => {
     expect(readTaskLog([COMMAND, 'INFO: Starting Backup of VM 100 (qemu)'], false)).toEqual({
       whole: false,
       guests: {},
@@ -66,7 +66,7 @@ describe('the log of a backup job', () => {
   })
 })
 
-it('the start of a node’s guests reports which it started, and which not', () => {
+it('the startall log shows which guests started and which failed', () => {
   const lines = ['Starting VM 101', 'Starting CT 102', 'Starting VM 101 failed: no such volume', 'TASK OK']
   expect(readTaskLog(lines, true)).toEqual({
     whole: true,
