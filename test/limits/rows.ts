@@ -52,8 +52,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'outlets left off by an earlier run that a start turns on at once': {
     constants: ['src/app/owed-breadcrumbs.ts MAX_AT_START'],
     tests: [
-      'src/app/owed-breadcrumbs.test.ts > thousands wait until the rounds run, and all are paid in parts: outlets in use first, then the oldest',
-      'src/app/daemon.test.ts > breadcrumbs by the hundred are paid while it watches, and none is left',
+      'src/app/owed-breadcrumbs.test.ts > thousands of breadcrumbs are processed in batches after startup, configured outlets first and then by age',
+      'src/app/daemon.test.ts > hundreds of breadcrumbs are all processed while monitoring continues',
     ],
   },
   'wait during a stop for outlets that the watchdog turned off': {
@@ -269,7 +269,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'time for a check of images': {
     constants: ['src/app/images/run-check.ts MAX_CHECK_MS'],
-    tests: ['src/app/images/image-service.test.ts > a check that takes too long is given up and reported'],
+    tests: ['src/app/images/image-service.test.ts > an image check that takes too long is aborted and reported'],
   },
   'alerts in one message': {
     constants: ['src/core/alerts/delivery/events.ts MAX_ALERTS'],
@@ -414,7 +414,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'a response from Proxmox': {
     constants: ['src/proxmox/api/endpoint.ts MAX_BYTES'],
     tests: [
-      'src/proxmox/api/endpoint.test.ts > an answer of more than 8 MiB is a failed call that names the limit',
+      'src/proxmox/api/endpoint.test.ts > a response larger than 8 MiB fails with an error that names the limit',
       'src/core/cluster/conditions/upkeep-rules.test.ts > a response that was too large raises PveApiUnreadable',
     ],
   },
