@@ -28,7 +28,8 @@ export class AlertDaemon {
     channelUrl: string,
     { alerts = '', rate = '{ burst: 10, every: 20ms }' } = {},
   ): Promise<AlertDaemon> {
-    if (await somethingAnswers()) throw new Error(`port ${PORT} is taken: what answers there would be measured instead`)
+    if (await somethingAnswers())
+      throw new Error(`port ${PORT} is in use, so the benchmark would measure another program`)
     const directory = mkdtempSync(join(tmpdir(), 'bench-alerts-'))
     const file = join(directory, 'config.yaml')
     const lines = [

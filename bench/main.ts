@@ -53,7 +53,7 @@ const WAITING: ReadonlySet<string> = new Set(['daemon-memory', 'pair', 'page-loa
 const wanted = process.argv.slice(2)
 const unknown = wanted.filter((name) => !(name in MODULES))
 if (unknown.length > 0) {
-  console.error(`There is no bench '${unknown.join("', '")}'. There are: ${Object.keys(MODULES).join(', ')}.`)
+  console.error(`Unknown benchmark '${unknown.join("', '")}'. Choose from: ${Object.keys(MODULES).join(', ')}.`)
   process.exit(64)
 }
 

@@ -28,10 +28,10 @@ const { DEBFULLNAME = 'The proxmox-watchdog authors', DEBEMAIL = 'proxmox-watchd
 const maintainer = `${DEBFULLNAME} <${DEBEMAIL}>`
 
 const USAGE = `Usage: npm run package:deb -- [amd64] [arm64] [node] [--version VERSION] [--output FOLDER] [--quick]
-  node       the package for Proxmox nodes, which is always made; alone: no other
-  --version  instead of that of package.json and the commit
-  --output   where the packages go, packages/ by default
-  --quick    a larger file, sooner made: to try it`
+  node       build the package for Proxmox nodes (always built); if given alone, build nothing else
+  --version  use this version instead of the one from package.json and the commit
+  --output   the output directory (default: packages/)
+  --quick    compress less, for a faster test build`
 
 function git(...args: string[]): string {
   const { status, stdout } = spawnSync('git', ['-C', root, ...args], { encoding: 'utf8' })
@@ -129,17 +129,19 @@ function main(): number {
   })
   const unknown = positionals.find((word) => word !== 'node' && !Object.hasOwn(ARCHITECTURES, word))
   if (unknown !== undefined) {
-    console.error(`There is no Node for the architecture ${unknown}.\n${USAGE}`)
+    console.error(`The architecture ${unknown} is not supported.\n${USAGE}`)
     return 64
   }
   if (spawnSync('dpkg-deb', ['--version']).status !== 0) {
-    console.error('dpkg-deb is missing: install dpkg (on Debian and its kin it is there).')
+    console.error('dpkg-deb is missing. Install dpkg, which Debian and its derivatives include.')
     return 69
   }
   const date = dateOf()
   const version = values.version ?? versionOf(date)
   if (!/^\d[\w.+~-]*$/.test(version)) {
-    console.error(`${version} is not a Debian version: one begins with a digit and has letters, digits and .+~- only.`)
+    console.error(
+      `${version} is not a Debian version. It must begin with a digit and contain only letters, digits and .+~-`,
+    )
     return 64
   }
   const output = values.output ?? join(root, 'packages')

@@ -27,7 +27,7 @@ export async function bringPeers(report: (line: string) => void): Promise<void> 
     const found: Found = installed
       ? { path: installed }
       : recipe.ownRoot && process.getuid?.() !== 0
-        ? { reason: 'only root can start a Debian of its own' }
+        ? { reason: 'only root can run a separate Debian system' }
         : await unpack(recipe, CACHE, apt, signal, report)
     for (const name of [recipe.name, ...(recipe.also ?? [])]) {
       // The companion programs are always in the same directory, even if the system installed them.

@@ -52,7 +52,7 @@ async function install() {
   let interruptedBy
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.on(signal, () => {
-      if (interruptedBy === undefined) console.error('\nInterrupted; npm tidies up first.')
+      if (interruptedBy === undefined) console.error('\nInterrupted; waiting for npm to clean up.')
       interruptedBy = signal
       // A terminal already sends Ctrl-C to npm.
       if (signal !== 'SIGINT' || !process.stdin.isTTY) npm.kill(signal)
@@ -63,19 +63,19 @@ async function install() {
     npm.once('close', (code, signal) => resolve(code === 0 ? undefined : (signal ?? `exit code ${code}`)))
   })
   if (interruptedBy !== undefined) {
-    console.error('The set-up was not finished. The same command starts it again.')
+    console.error('Setup did not finish. Run the same command to try again.')
     return 128 + constants.signals[interruptedBy]
   }
   if (ended !== undefined) {
     console.error(
-      `Set-up failed: 'npm ci' ended with ${ended}. Check the network and the lines above, then run the same command again.`,
+      `Setup failed: 'npm ci' ended with ${ended}. Check the network and the lines above, then run the same command again.`,
     )
     return 1
   }
   const missing = missingPrograms()
   if (missing.length > 0) {
     console.error(
-      `Set-up failed: npm could not install ${missing.join(', ')}. Check the network and the free disk space, then run the same command again.`,
+      `Setup failed: npm could not install ${missing.join(', ')}. Check the network and the free disk space, then run the same command again.`,
     )
     return 1
   }

@@ -21,7 +21,7 @@ let stoppedBy: (typeof signals)[number] | undefined
 const CHECKS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   'type check': ['tsc', '--singleThreaded'],
   'type check of the page': ['tsc', '--singleThreaded', '-p', 'src/web'],
-  'type check of what drives a browser': ['tsc', '--singleThreaded', '-p', 'test/page'],
+  'type check of the browser tests': ['tsc', '--singleThreaded', '-p', 'test/page'],
   lint: ['biome', 'check', '.'],
 }
 

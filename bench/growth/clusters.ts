@@ -38,7 +38,7 @@ const GUESTS = { of: 'guests', usual: 500 }
 const PARTS: readonly Sized[] = [
   {
     ...GUESTS,
-    name: 'a look at the cluster and what is wrong in it',
+    name: 'evaluating the cluster and its alerts',
     prepare: (guests) => {
       const { policy } = new FakeDaemon().current
       const clock = { pace: 1, now: () => NOON, sleep: async () => {} }

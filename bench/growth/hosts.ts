@@ -47,7 +47,7 @@ const PARTS: readonly (Omit<Sized, 'of' | 'usual'> & { readonly limitMs?: number
       }),
   },
   {
-    name: 'a look at each power device',
+    name: 'a check of each power device',
     prepare: (size, index) =>
       stored(() => {
         const site = LargeSite.of(configurationFor(size, index))

@@ -24,7 +24,9 @@ export function bringNode(root: string, cpu: 'x64' | 'arm64'): string {
     const file = join(work, packed.trim())
     const found = `sha512-${createHash('sha512').update(readFileSync(file)).digest('base64')}`
     if (found !== integrity) {
-      throw new Error(`${name} ${version} is not what package-lock.json names: ${found} instead of ${integrity}.`)
+      throw new Error(
+        `${name} ${version} does not match package-lock.json: its checksum is ${found} instead of ${integrity}.`,
+      )
     }
     execFileSync('tar', ['-C', work, '-xzf', file])
     renameSync(join(work, 'package'), home)

@@ -76,7 +76,7 @@ export function debFiles(facts: PackageFacts): PackageFile[] {
     {
       path: `${DOC}/copyright`,
       content: `${read('LICENSE')}
-What it is made with has licences of its own: notices.gz beside this file.
+The licences of the bundled components are in notices.gz in this directory.
 `,
     },
     {
@@ -114,5 +114,5 @@ function unit(ofClone: Buffer): string {
 
 function changelog({ version, date, maintainer }: PackageFacts): string {
   const day = date.toUTCString().replace('GMT', '+0000')
-  return `proxmox-watchdog (${version}) stable; urgency=medium\n\n  * What is new is in NEWS.md.gz beside this file.\n\n -- ${maintainer}  ${day}\n`
+  return `proxmox-watchdog (${version}) stable; urgency=medium\n\n  * See NEWS.md.gz in this directory for the changes.\n\n -- ${maintainer}  ${day}\n`
 }

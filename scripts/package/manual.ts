@@ -1,9 +1,12 @@
 import type { Command, Option } from 'commander'
 
 const FILES = [
-  ['/etc/proxmox-watchdog/config.yaml', 'The configuration; config.example.yaml beside it is one to begin with.'],
-  ['/etc/proxmox-watchdog/environment', "Secrets that the configuration names, one NAME='value' a line."],
-  ['/var/lib/proxmox-watchdog', 'The state.'],
+  [
+    '/etc/proxmox-watchdog/config.yaml',
+    'The configuration. Use config.example.yaml in the same directory as a starting point.',
+  ],
+  ['/etc/proxmox-watchdog/environment', "The secrets that the configuration refers to, one NAME='value' per line."],
+  ['/var/lib/proxmox-watchdog', 'The state directory.'],
   ['/usr/share/doc/proxmox-watchdog/docs', 'The manual.'],
 ] as const
 
@@ -33,7 +36,7 @@ export function manual(program: Command, version: string, date: Date): string {
     '.SH DESCRIPTION',
     plain(program.description()),
     '.PP',
-    plain('Most commands ask the running service, and need root or a user in the group proxmox-watchdog.'),
+    plain('Most commands talk to the running service, and need root or a user in the group proxmox-watchdog.'),
     plain('`proxmox-watchdog help COMMAND` describes one in full.'),
     '.SH COMMANDS',
     ...commands,
@@ -42,9 +45,7 @@ export function manual(program: Command, version: string, date: Date): string {
     '.SH FILES',
     ...FILES.map(([path, text]) => item(path, text)),
     '.SH EXIT STATUS',
-    plain(
-      '0 if it is done or the answer is yes, 1 if the answer is no. The others are in docs/exit-codes.md of the manual.',
-    ),
+    plain('0 on success or if the answer is yes, and 1 if the answer is no. docs/exit-codes.md lists the other codes.'),
     '.SH SEE ALSO',
     '.BR systemctl (1),\n.BR journalctl (1),\n.BR fping (8)',
   ].join('\n')}\n`

@@ -23,7 +23,7 @@ export function stripElf(elf: Buffer): Buffer {
     return { header, offset, end: offset + size, isKept }
   })
   const names = sections[namesAt]
-  if (names === undefined) throw new Error('This ELF program has no names of sections.')
+  if (names === undefined) throw new Error('This ELF program has no section name table.')
   const loaded = Math.max(...sections.filter((section) => section.isKept && section !== names).map(({ end }) => end))
   const kept = sections.filter(({ isKept }) => isKept)
   // Sections refer to each other by index, so the references must be updated.

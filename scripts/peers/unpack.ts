@@ -52,7 +52,7 @@ export async function unpack(
     return broken === undefined ? { path: wrapper } : { reason: broken }
   }
   if (!executable('/usr/bin/apt-get') || !executable('/usr/bin/dpkg-deb')) {
-    return { reason: `${recipe.name} is not installed, and without apt it cannot be brought` }
+    return { reason: `${recipe.name} is not installed, and cannot be downloaded without apt` }
   }
   report(`test peers: unpacking ${recipe.name} into the cache (once)`)
   const work = mkdtempSync(join(cache, 'unpacking-'))
@@ -118,7 +118,7 @@ async function assemble(recipe: Recipe, work: string, signal: AbortSignal): Prom
   mkdirSync(join(work, 'run'))
   for (const name of [recipe.name, ...(recipe.also ?? [])]) {
     const program = PROGRAM_DIRS.map((dir) => join(dir, name)).find((path) => existsSync(join(root, path)))
-    if (program === undefined) return { reason: `the packages hold no program ${name}` }
+    if (program === undefined) return { reason: `the packages do not contain the program ${name}` }
     writeFileSync(join(work, 'run', name), wrapperScript(recipe, program, root), { mode: 0o755 })
   }
   const wrapper = join(work, 'run', recipe.name)

@@ -349,11 +349,11 @@ export class RunningDaemon implements Daemon {
     const round = this.#engine.state.roundNow.now
     const reasons: string[] = []
     if (!this.#engine.storeOk) reasons.push('The state cannot be written.')
-    if (lost > 0) reasons.push(lost === 1 ? 'A round was lost.' : `${lost} rounds in a row were lost.`)
+    if (lost > 0) reasons.push(lost === 1 ? 'A probe round was missed.' : `${lost} probe rounds in a row were missed.`)
     const first = round !== undefined && round.round > 0
     const { intervalMs } = this.#engine.state.policy
     const sinceMs = round === undefined ? 0 : this.now().monoMs - round.at.monoMs
-    if (sinceMs > LOST_ROUNDS_LIMIT * intervalMs) reasons.push('No round has ended for three intervals.')
+    if (sinceMs > LOST_ROUNDS_LIMIT * intervalMs) reasons.push('No probe round has finished for three intervals.')
     const live = reasons.length === 0
     if (!first) reasons.push('The first round is not done yet.')
     return {
@@ -389,9 +389,9 @@ export class RunningDaemon implements Daemon {
   async #reload(): Promise<ReloadAnswer> {
     const next = await this.#prepareReload()
     if (this.#stopping.signal.aborted)
-      return { ok: false, sentence: 'The watchdog is stopping: the configuration is not reloaded.' }
+      return { ok: false, sentence: 'The configuration was not reloaded because the watchdog is stopping.' }
     if (!next.ok) {
-      const sentence = `The new configuration is refused, the old one stays in force: ${next.sentence}`
+      const sentence = `The new configuration was rejected, and the old one stays in force: ${next.sentence}`
       this.note('configuration-refused', sentence)
       return { ok: false, sentence }
     }

@@ -144,7 +144,7 @@ export class OwedBreadcrumbs {
     if (unreadable.length > 0) {
       const count = unreadable.length === 1 ? '1 breadcrumb' : `${unreadable.length} breadcrumbs`
       sentences.push(
-        `${count} cannot be read: ${few(unreadable)}. An outlet that the watchdog turned off may still be off. Check that everything that should be on is on, then remove what cannot be read from ${this.#parts.breadcrumbs.folder}.`,
+        `${count} cannot be read: ${few(unreadable)}. An outlet that the watchdog turned off may still be off. Check that everything that should be on is on, then remove the unreadable files from ${this.#parts.breadcrumbs.folder}.`,
       )
     }
     if (orphans.length > 0) {

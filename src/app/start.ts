@@ -5,6 +5,7 @@ import type { Configuration } from '../config/configuration.ts'
 import type { Loaded } from '../config/load.ts'
 import { USUAL_STATE_DIRECTORY } from '../config/locate.ts'
 import type { Problem } from '../config/problem.ts'
+import { spell } from '../core/phrase.ts'
 import type { Http } from '../http/serve.ts'
 import type { Clock } from '../ports/clock.ts'
 import { type BreadcrumbFolder, breadcrumbsIn } from '../store/breadcrumbs.ts'
@@ -70,7 +71,7 @@ export async function startDaemon(options: StartOptions): Promise<Started | Star
     retentionMs: configuration.history.keepMs,
     now: () => options.clock.now(),
     onUnreadableAlert: ({ table, id, reason }) =>
-      options.log.error(`A row of the alerts could not be used and was set aside: ${table}/${id} (${reason}).`),
+      options.log.error(`A stored alert record could not be used and was set aside: ${table}/${id} (${reason}).`),
   })
   const breadcrumbs = breadcrumbsIn(configuration.stateDirectory)
   if (!opened.ok && !mustRunWithout(opened, breadcrumbs)) {
@@ -105,7 +106,7 @@ function withoutDirectory({ code, sentence }: StoreFailure, configuration: Confi
   const { stateDirectory } = configuration
   if (!WRONG_PLACE.includes(code)) return { ok: false, code: 'state', sentences: [sentence] }
   const isVolume = code === 'read-only' && stateDirectory === USUAL_STATE_DIRECTORY
-  const remedy = isVolume ? 'Mount it so that it can be written.' : placeRemedy(configuration)
+  const remedy = isVolume ? 'Mount it read-write.' : placeRemedy(configuration)
   const owes = breadcrumbsIn(stateDirectory).owes()
   const wasRight = owes || existsSync(stateFile(stateDirectory))
   return { ok: false, code: wasRight ? 'state' : 'configuration', sentences: [`${sentence} ${remedy}`] }
@@ -113,13 +114,13 @@ function withoutDirectory({ code, sentence }: StoreFailure, configuration: Confi
 
 function placeRemedy({ file, stateDirectory }: Configuration): string {
   if (stateDirectory !== USUAL_STATE_DIRECTORY && file !== undefined) {
-    return `Remove \`stateDirectory\` from ${file}, and the service keeps its state in ${USUAL_STATE_DIRECTORY}; or name a directory that this user may write.`
+    return `Remove \`stateDirectory\` from ${file} so that the service keeps its state in ${USUAL_STATE_DIRECTORY}, or choose a directory that this user can write to.`
   }
   const owner = ownerOf(stateDirectory)
   const own = process.getuid?.()
-  const firstLook = 'For a first look as an ordinary user add `--state-directory ./state`.'
+  const firstLook = 'To try it as an ordinary user, add `--state-directory ./state`.'
   if (owner === undefined || owner === own) return firstLook
-  return `It belongs to user ${owner}, and this is user ${own}: for a container's volume, run \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
+  return `It belongs to user ${owner}, but the watchdog runs as user ${own}. For a container's volume, run \`chown -R ${own}:${process.getgid?.()}\`. ${firstLook}`
 }
 
 function ownerOf(path: string): number | undefined {
@@ -254,11 +255,11 @@ async function serve(
   })
   if (!http.socket.ok) daemon.note('http-unavailable', http.socket.sentence)
   const tcp = http.tcp()
-  if (!tcp.ok) daemon.note('http-unavailable', `${tcp.sentence} It is tried again every ${HTTP_RETRY_MS / 1000} s.`)
+  if (!tcp.ok) daemon.note('http-unavailable', `${tcp.sentence} The watchdog retries every ${spell(HTTP_RETRY_MS)}.`)
   const retry = setInterval(async () => {
     if (http.tcp().ok) return
     const again = await http.retryTcp()
-    if (again.ok) daemon.note('http-available', `HTTP is served on port ${again.port} now.`)
+    if (again.ok) daemon.note('http-available', `The HTTP server is now listening on port ${again.port}.`)
   }, HTTP_RETRY_MS)
   const stop = async (signal: AbortSignal) => {
     clearInterval(retry)

@@ -36,7 +36,7 @@ test('an endpoint of another cluster is excluded, regardless of its position in 
     expect([...strangers(reported)]).toEqual([
       [
         'https://other',
-        "https://other is in cluster 'prod', but https://pve1 and https://pve2 are in 'lab': its data is left out. " +
+        "https://other is in cluster 'prod', but https://pve1 and https://pve2 are in 'lab', so its data is ignored. " +
           'All endpoints of an entry must be in the same cluster.',
       ],
     ])
@@ -69,7 +69,7 @@ test('a member is not excluded because it joined recently or because only its ad
 test('an endpoint is excluded if it is a different node than the configuration says', () => {
   const reported = [{ ...lab('pve2'), configuredNode: 'pve1' }, lab('pve3')]
   expect([...strangers(reported)]).toEqual([
-    ['https://pve2', 'https://pve2 is pve2 and not pve1, as the configuration says: its data is left out.'],
+    ['https://pve2', 'https://pve2 is pve2 and not pve1 as configured, so its data is ignored.'],
   ])
 })
 

@@ -22,18 +22,18 @@ export function strangers(reported: readonly EndpointStatus[]): ReadonlyMap<stri
   // A member whose corosync is down reports no cluster, and must not outvote the other member of a two-node cluster.
   const named = ([first]: EndpointStatus[]) => Number(first?.status.name !== undefined)
   const [main, ...others] = groups.toSorted((a, b) => b.length - a.length || named(b) - named(a))
-  const odd = new Map<string, string>()
-  for (const { endpoint, status } of others.flat()) odd.set(endpoint, strangeness(endpoint, status, main ?? []))
+  const foreign = new Map<string, string>()
+  for (const { endpoint, status } of others.flat()) foreign.set(endpoint, strangeness(endpoint, status, main ?? []))
   for (const { endpoint, status, configuredNode } of main ?? []) {
     const local = status.members.find((member) => member.local)?.name
     if (configuredNode === undefined || local === configuredNode) continue
-    odd.set(
+    foreign.set(
       endpoint,
-      `${endpoint} is ${local ?? 'an unnamed node'} and not ${configuredNode}, as the configuration ` +
-        'says: its data is left out.',
+      `${endpoint} is ${local ?? 'an unnamed node'} and not ${configuredNode} as configured, ` +
+        'so its data is ignored.',
     )
   }
-  return odd
+  return foreign
 }
 
 function isSame(a: ClusterStatus, b: ClusterStatus): boolean {
@@ -52,5 +52,5 @@ function strangeness(endpoint: string, status: ClusterStatus, main: readonly End
   const verb = main.length === 1 ? 'is' : 'are'
   const their = named === undefined ? `${verb} in no cluster` : `${verb} in '${named}'`
   const alike = named !== undefined && named === status.name ? ', which has the same name and other members' : ''
-  return `${endpoint} is ${own}, but ${others} ${their}${alike}: its data is left out. All endpoints of an entry must be in the same cluster.`
+  return `${endpoint} is ${own}, but ${others} ${their}${alike}, so its data is ignored. All endpoints of an entry must be in the same cluster.`
 }

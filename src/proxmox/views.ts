@@ -6,9 +6,9 @@ import { strangers } from './same-cluster.ts'
 
 export type Standing = {
   /** The endpoints that belong to a different cluster, each with the reason. */
-  readonly odd: ReadonlyMap<EndpointPoller, ReadError>
+  readonly foreign: ReadonlyMap<EndpointPoller, ReadError>
   /** The active endpoint of each node. Other endpoints of the same node are used only if it fails. */
-  readonly speakers: ReadonlyMap<string, EndpointPoller>
+  readonly activeByNode: ReadonlyMap<string, EndpointPoller>
 }
 
 export function standingOf(pollers: readonly EndpointPoller[]): Standing {
@@ -19,21 +19,21 @@ export function standingOf(pollers: readonly EndpointPoller[]): Standing {
     return [{ endpoint: poller.endpoint.name, status, configuredNode }]
   })
   const sentences = strangers(reported)
-  const odd = new Map<EndpointPoller, ReadError>()
-  const speakers = new Map<string, EndpointPoller>()
+  const foreign = new Map<EndpointPoller, ReadError>()
+  const activeByNode = new Map<string, EndpointPoller>()
   for (const poller of pollers) {
     const sentence = sentences.get(poller.endpoint.name)
     const status = poller.reads.status
     if (sentence !== undefined && status !== undefined) {
-      odd.set(poller, { at: status.at, code: 'wrong-cluster', sentence })
+      foreign.set(poller, { at: status.at, code: 'wrong-cluster', sentence })
       continue
     }
     const { node } = poller
     if (node === undefined || (status === undefined && !poller.up)) continue
-    const other = speakers.get(node)
-    if (other === undefined || (poller.up && !other.up)) speakers.set(node, poller)
+    const other = activeByNode.get(node)
+    if (other === undefined || (poller.up && !other.up)) activeByNode.set(node, poller)
   }
-  return { odd, speakers }
+  return { foreign, activeByNode }
 }
 
 /** A node whose status is older than this many polls is no longer preferred for having quorum. */
@@ -44,12 +44,12 @@ const FRESH_POLLS = 2.5
  * otherwise takes the first with quorum. If none has quorum, any responding endpoint is used.
  */
 export function askedOnce(
-  { speakers }: Standing,
+  { activeByNode }: Standing,
   before: EndpointPoller | undefined,
   now: At,
   pollMs: number,
 ): EndpointPoller | undefined {
-  const there = [...speakers.values()].filter(({ up }) => up)
+  const there = [...activeByNode.values()].filter(({ up }) => up)
   const good = there.filter(({ reads: { status } }) => {
     return status?.value.quorate === true && elapsedMs(status.at, now) <= FRESH_POLLS * pollMs
   })
@@ -60,13 +60,13 @@ export function askedOnce(
 export function viewsOf(cluster: string, pollers: readonly EndpointPoller[], standing: Standing): ClusterViews {
   const views: Record<string, NodeView> = {}
   let ownName: string | undefined
-  for (const [node, poller] of standing.speakers) {
+  for (const [node, poller] of standing.activeByNode) {
     views[node] = viewOf(node, poller)
     ownName ??= poller.reads.status?.value.name
   }
   const unreached: Record<string, ReadError> = {}
   for (const poller of pollers) {
-    const why = standing.odd.get(poller) ?? (poller.reads.status === undefined ? poller.errors.status : undefined)
+    const why = standing.foreign.get(poller) ?? (poller.reads.status === undefined ? poller.errors.status : undefined)
     if (why !== undefined) unreached[poller.endpoint.name] = why
   }
   return { cluster, views, unreached, ownName }
@@ -86,7 +86,7 @@ function viewOf(node: string, poller: EndpointPoller): NodeView {
 /** Returns the state of each endpoint, followed by the cluster members that have no endpoint. */
 export function endpointsOf(pollers: readonly EndpointPoller[], standing: Standing): readonly EndpointState[] {
   const states = pollers.map((poller): EndpointState => {
-    const error = standing.odd.get(poller) ?? poller.errors.status
+    const error = standing.foreign.get(poller) ?? poller.errors.status
     return {
       endpoint: poller.endpoint.name,
       ok: poller.up && error === undefined,
@@ -104,7 +104,7 @@ export function endpointsOf(pollers: readonly EndpointPoller[], standing: Standi
 function withoutEndpoint(pollers: readonly EndpointPoller[], standing: Standing): EndpointState[] {
   if (pollers.some(({ node }) => node === undefined)) return []
   const members = new Map<string, string | undefined>()
-  for (const poller of standing.speakers.values()) {
+  for (const poller of standing.activeByNode.values()) {
     for (const { name, ip } of poller.reads.status?.value.members ?? []) members.set(name, ip)
   }
   const own = new Set(pollers.map(({ node }) => node))
@@ -117,8 +117,8 @@ function withoutEndpoint(pollers: readonly EndpointPoller[], standing: Standing)
       lastError: {
         code: 'not-found',
         sentence:
-          `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster and has no endpoint in the ` +
-          'configuration: its view of the cluster is not read.',
+          `${node}${ip === undefined ? '' : ` (${ip})`} is a member of the cluster but has no endpoint in the ` +
+          'configuration, so its view of the cluster is not read.',
       },
     }))
 }

@@ -270,7 +270,7 @@ test('calls that an older version does not support fail only their own sections'
   expect(await each.watch.act({ do: 'quiet-ha', way: 'disarm', mode: 'freeze' })).toMatchObject({
     ok: false,
     code: 'not-supported',
-    sentence: expect.stringMatching(/5\.1\.3 and later, which pve1 \(Proxmox VE 7\.4-17\) does not have/),
+    sentence: expect.stringMatching(/5\.1\.3 or later, which pve1 \(Proxmox VE 7\.4-17\) does not have/),
   })
   expect(each.servers[0]?.asked.filter(({ method }) => method === 'POST')).toEqual([])
 })

@@ -165,8 +165,8 @@ class Watch implements WritableCluster {
     // The roles are recomputed, because the response that the poller has just received may have changed them.
     this.#standing = standingOf(this.#pollers)
     this.#askedOnce = askedOnce(this.#standing, this.#askedOnce, this.#clock.now(), this.pollMs)
-    const speaks = poller.node !== undefined && this.#standing.speakers.get(poller.node) === poller
-    return { all: speaks, once: this.#askedOnce === poller }
+    const isActive = poller.node !== undefined && this.#standing.activeByNode.get(poller.node) === poller
+    return { all: isActive, once: this.#askedOnce === poller }
   }
 
   async #ask<T>(
@@ -186,14 +186,14 @@ class Watch implements WritableCluster {
    * quorum.
    */
   #inOrder(node: string | undefined): readonly Endpoint[] {
-    const { odd } = this.#stand()
+    const { foreign } = this.#stand()
     const rank = (poller: EndpointPoller) => {
       const there = poller.up ? 0 : 4
       const own = node !== undefined && poller.node === node ? 0 : 2
       return there + own + (poller.reads.status?.value.quorate === true ? 0 : 1)
     }
     return this.#pollers
-      .filter((poller) => !odd.has(poller))
+      .filter((poller) => !foreign.has(poller))
       .toSorted((a, b) => rank(a) - rank(b))
       .map(({ endpoint }) => endpoint)
   }

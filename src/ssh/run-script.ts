@@ -128,7 +128,7 @@ const KNOWN: readonly (readonly [RegExp, ShellFailureCode, string])[] = [
   [
     /UNPROTECTED PRIVATE KEY|bad permissions/i,
     'unauthorized',
-    'cannot be logged in to: other users can read the private key file. Restrict it with chmod 600',
+    'cannot be reached by SSH because other users can read the private key file. Restrict it with chmod 600',
   ],
   [/Permission denied|Too many authentication failures|no mutual signature/i, 'unauthorized', 'rejected the SSH key'],
   [

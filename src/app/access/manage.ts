@@ -48,7 +48,7 @@ function add(directory: string, account: Omit<Account, 'createdMs'>): StoreResul
   if (!NAME.test(name)) {
     return failure(
       'invalid',
-      'A name has up to 48 letters (a to z), digits and . @ _ - and starts with a letter or digit.',
+      'A name must start with a letter or digit, and may have up to 48 letters (a to z), digits and the characters . @ _ -',
     )
   }
   const added = withAccounts(directory, (store) => store.add({ ...account, createdMs: Date.now() }))
@@ -62,10 +62,13 @@ function missing(kind: AccountKind, name: string) {
 
 function checkPassword(password: string) {
   if (password.length < MIN_PASSWORD_LENGTH || password.length > MAX_PASSWORD_LENGTH) {
-    return failure('invalid', `A password has ${MIN_PASSWORD_LENGTH} to ${MAX_PASSWORD_LENGTH} characters.`)
+    return failure('invalid', `A password must have ${MIN_PASSWORD_LENGTH} to ${MAX_PASSWORD_LENGTH} characters.`)
   }
   if (!/[\p{Cc}\uFFFD]/u.test(password)) return undefined
-  return failure('invalid', 'A password is one line of UTF-8 without control characters, such as those of arrow keys.')
+  return failure(
+    'invalid',
+    'A password must be one line of UTF-8 without control characters (arrow keys can insert them).',
+  )
 }
 
 /**

@@ -85,7 +85,7 @@ export class AlertService {
       prove: () => this.proof(),
       name: senderOf(configuration),
       onFailing: (name, failure) => {
-        if (failure === undefined) log('info', `The heartbeat ${name} is getting through again.`)
+        if (failure === undefined) log('info', `The heartbeat ${name} is being delivered again.`)
         else log('warn', `The heartbeat ${name} cannot be sent: ${failure.sentence}`)
       },
     })

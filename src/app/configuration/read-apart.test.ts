@@ -40,7 +40,9 @@ describe('a configuration that is read in a process of its own', () => {
     const loaded = loadConfiguration({ file: good, env: env() })
     expect(read).toStrictEqual({ ok: true, configuration: loaded.ok && loaded.configuration })
     expect(refused).toMatchObject({ ok: false, sentence: expect.stringMatching(/`unknown0` is not a known key/) })
-    expect(refused.ok ? '' : refused.sentence).toMatch(/And \d+ more; `proxmox-watchdog config check` names them\.$/)
+    expect(refused.ok ? '' : refused.sentence).toMatch(
+      /And \d+ more; `proxmox-watchdog config check` lists them all\.$/,
+    )
     expect(refused.ok ? '' : refused.sentence.length).toBeLessThan(4_000)
   })
 

@@ -5,6 +5,7 @@ import type { Loaded } from '../../config/load.ts'
 import type { Path } from '../../config/path.ts'
 import { formatProblem, type Problem } from '../../config/problem.ts'
 import { Secret } from '../../config/secret.ts'
+import { spell } from '../../core/phrase.ts'
 import type { Result } from '../../core/result.ts'
 
 /** The result of reading the configuration in the background. */
@@ -44,7 +45,7 @@ export function readApart(file: string | undefined, env: NodeJS.ProcessEnv, sign
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   })
   const late = setTimeout(() => {
-    refuse(`reading it took longer than ${MAX_READ_MS / 1000} s and was aborted.`)
+    refuse(`reading it took longer than ${spell(MAX_READ_MS)} and was aborted.`)
   }, MAX_READ_MS)
   const stopped = () => refuse('the watchdog is stopping.')
   signal.addEventListener('abort', stopped, { once: true })
@@ -88,7 +89,7 @@ export function briefly(problems: readonly Problem[]): string {
     return sentence.length > MAX_PROBLEM_CHARACTERS ? `${sentence.slice(0, MAX_PROBLEM_CHARACTERS)}...` : sentence
   })
   if (problems.length > MAX_PROBLEMS) {
-    sentences.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` names them.`)
+    sentences.push(`And ${problems.length - MAX_PROBLEMS} more; \`proxmox-watchdog config check\` lists them all.`)
   }
   return sentences.join(' ')
 }

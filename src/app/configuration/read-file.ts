@@ -1,5 +1,6 @@
 import { configurationText, type SavedText } from '../../config/saved-text.ts'
 import { MAX_FILE_BYTES, tooLarge } from '../../config/yaml/document.ts'
+import { spell } from '../../core/phrase.ts'
 import { readWithin } from '../../process/read-within.ts'
 
 /** The timeout for reading from a pipe, as in `--config <(sops -d ...)`. */
@@ -7,11 +8,11 @@ const PIPE_WAIT_MS = 30_000
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
-  EACCES: 'this user may not read it (`sudo chmod a+r` lets everybody: it holds no secrets)',
+  EACCES: 'this user may not read it (it contains no secrets, so you can run `sudo chmod a+r` on it)',
   EISDIR: 'it is a folder',
   ENOTDIR: 'a part of its path is not a folder',
   ELOOP: 'it is a symbolic link to itself',
-  ETIMEDOUT: `it is a pipe, and nothing came out of it within ${PIPE_WAIT_MS / 1000} s`,
+  ETIMEDOUT: `it is a pipe, and reading from it timed out after ${spell(PIPE_WAIT_MS)}`,
 }
 
 /** Reads a configuration file, up to the maximum size. It never throws. */

@@ -26,7 +26,10 @@ export async function runCheck(
   for (const { url, branch, ...account } of settings.repositories) {
     const path = await mkdtemp(join(tmpdir(), 'watchdog-images-')).catch(() => undefined)
     if (path === undefined) {
-      unread.push({ place: url, why: `It cannot be cloned: ${tmpdir()} cannot be written. Set TMPDIR.` })
+      unread.push({
+        place: url,
+        why: `The repository cannot be cloned because ${tmpdir()} is not writable. Set TMPDIR.`,
+      })
       continue
     }
     clones.push(path)
@@ -50,7 +53,7 @@ export async function runCheck(
   })
   await Promise.allSettled(clones.map((path) => rm(path, { recursive: true, force: true })))
   if (asked.ok) return { ...asked.answer, unread: [...unread, ...asked.answer.unread] }
-  unread.push({ place: 'all files', why: `The check ${asked.sentence}. Name fewer folders.` })
+  unread.push({ place: 'all files', why: `The check ${asked.sentence}. Try checking fewer directories.` })
   return { images: [], skipped: [], unread, pausedUntilMs: options.pausedUntilMs ?? {} }
 }
 

@@ -76,9 +76,10 @@ export class ManagedNode {
     const settings = this.#settings(seen)
     const parts: PartStatus[] = []
     const warn = (part: string, text: string) => parts.push({ level: 'warning', part, text })
-    if (packageDiff(seen).length > 0) warn('package', `differs from this watchdog’s: ${this.#advice('install')}`)
+    if (packageDiff(seen).length > 0)
+      warn('package', `differs from the one that this watchdog ships: ${this.#advice('install')}`)
     if (settings === undefined)
-      warn('settings', 'the node is not under `nodes`, so its power cycle waits for no rescue')
+      warn('settings', 'the node is not listed under `nodes`, so a power cycle does not wait for its network rescue')
     else if (settingsDiff(seen, settings).length > 0)
       warn('settings', `differ from the configuration: ${this.#advice('configure')}`)
     if (!this.#cluster()?.features.includes('journals'))

@@ -120,7 +120,7 @@ function remarks(
   return [
     ...(trust === 'nothing'
       ? [
-          `Its certificate is not checked, so the token goes to whoever answers. Pin it: tls: { fingerprint: '${fingerprint ?? 'SHA-256'}' }`,
+          `Its certificate is not verified, so an impostor could steal the token. Pin it: tls: { fingerprint: '${fingerprint ?? 'SHA-256'}' }`,
         ]
       : []),
     ...(clockOffsetS !== undefined && Math.abs(clockOffsetS) > CLOCK_LIMIT_S
@@ -131,7 +131,7 @@ function remarks(
 }
 
 function strange(path: string) {
-  return { code: 'malformed-answer' as const, sentence: `The answer to GET ${path} has an unexpected format.` }
+  return { code: 'malformed-answer' as const, sentence: `The response to GET ${path} has an unexpected format.` }
 }
 
 /** Returns the method that is used to verify the certificate of an endpoint. */

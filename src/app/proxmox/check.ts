@@ -40,9 +40,9 @@ export async function checkCluster(configured: ConfiguredCluster, clock: Clock):
   const reported = asked.flatMap(({ check, status, configuredNode }) =>
     status === undefined ? [] : [{ endpoint: check.endpoint, status, configuredNode }],
   )
-  const odd = strangers(reported)
+  const foreign = strangers(reported)
   const endpoints = asked.map(({ check }): EndpointCheck => {
-    const strange = odd.get(check.endpoint)
+    const strange = foreign.get(check.endpoint)
     return strange === undefined ? check : { ...check, ok: false, trouble: [...check.trouble, strange] }
   })
   const permissions = asked.find(({ permissions: each }) => each !== undefined)?.permissions
@@ -77,7 +77,7 @@ function unasked(statuses: readonly ClusterStatus[]): EndpointCheck[] {
       node: name,
       ok: true,
       asked: false,
-      trouble: [`${name} is a member without an endpoint in the configuration: its view of the cluster is not read.`],
+      trouble: [`${name} has no endpoint in the configuration, so its view of the cluster is not read.`],
     }))
 }
 

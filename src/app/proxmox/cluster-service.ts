@@ -106,7 +106,7 @@ export class ClusterService {
   }
 
   reboots(node: string, boot?: number): Promise<RebootsAnswer> {
-    const sentence = 'The nodes are not watched yet.'
+    const sentence = 'Monitoring of the nodes has not started yet.'
     return this.#reboots?.reboots(node, boot) ?? Promise.resolve({ ok: false, code: 'unavailable', sentence })
   }
 

@@ -24,7 +24,7 @@ type BodyLimit = {
    * With `fail`, a longer body is an error. With `keep-end`, only its end is kept, and up to 16 times the limit is
    * read.
    */
-  readonly beyond: 'fail' | 'keep-end'
+  readonly onOverflow: 'fail' | 'keep-end'
 }
 
 export type RawAnswer = {
@@ -96,7 +96,7 @@ export class Connection {
   #once(exchange: Exchange, kept: boolean): Promise<Received | Broken> {
     const { target, body, signal, limit } = exchange
     const open = () => request(new URL(target, this.#base), this.#options(exchange, kept))
-    const keepBytes = limit.beyond === 'keep-end' ? limit.maxBytes : undefined
+    const keepBytes = limit.onOverflow === 'keep-end' ? limit.maxBytes : undefined
     return send(open, { body, signal, pin: this.#pin, decode: unpacked, maxBytes: maxBytesOf(limit), keepBytes })
   }
 
@@ -120,8 +120,8 @@ export class Connection {
   }
 }
 
-function maxBytesOf({ maxBytes, beyond }: BodyLimit): number {
-  return beyond === 'fail' ? maxBytes : maxBytes * READS_TIMES
+function maxBytesOf({ maxBytes, onOverflow }: BodyLimit): number {
+  return onOverflow === 'fail' ? maxBytes : maxBytes * READS_TIMES
 }
 
 function answerOf({ incoming, ...body }: Received): RawAnswer {
@@ -144,9 +144,10 @@ function failureOf(broken: Broken, limit: BodyLimit, tls: Pinning | undefined): 
   const { cause, detail, sent, wireBytes } = broken
   if (cause === 'aborted') return failure('aborted', 'had not replied when the call was cancelled', sent)
   if (cause === 'invalid')
-    return failure('rejected', `cannot be asked: HTTP cannot carry the request (${detail})`, false)
-  if (cause === 'truncated') return failure('malformed-answer', `broke off its reply after ${wireBytes} bytes`, true)
-  if (cause === 'too-large') return failure('too-large', `answers with more than ${maxBytesOf(limit)} bytes`, true)
+    return failure('rejected', `was not contacted because the request is not valid HTTP (${detail})`, false)
+  if (cause === 'truncated')
+    return failure('malformed-answer', `closed the connection mid-response after ${wireBytes} bytes`, true)
+  if (cause === 'too-large') return failure('too-large', `returned more than ${maxBytesOf(limit)} bytes`, true)
   if (cause === 'untrusted') {
     return failure(
       tls !== undefined && 'fingerprint' in tls ? 'fingerprint-mismatch' : 'tls',
@@ -155,13 +156,14 @@ function failureOf(broken: Broken, limit: BodyLimit, tls: Pinning | undefined): 
     )
   }
   if (SELF_MADE.test(detail)) {
-    const advice = 'Proxmox signs its own certificates, so pin its CA or its fingerprint with tls'
+    const advice = 'Proxmox signs its own certificates, so pin its CA or its fingerprint in the tls setting'
     return failure('tls', `is not trusted: no known authority signed its certificate (${detail}); ${advice}`, false)
   }
   if (/^(?:ERR_TLS|CERT_|ERR_SSL|EPROTO)/.test(detail)) {
-    return failure('tls', `could not be connected to securely (${detail})`, false)
+    return failure('tls', `failed the TLS handshake (${detail})`, false)
   }
-  if (detail.startsWith('HPE_')) return failure('malformed-answer', `does not answer in HTTP (${detail})`, true)
+  if (detail.startsWith('HPE_'))
+    return failure('malformed-answer', `returned an invalid HTTP response (${detail})`, true)
   return failure('unreachable', `cannot be reached (${detail})`, sent)
 }
 

@@ -187,8 +187,8 @@ describe('failed calls', () => {
     ],
     [403, 'Permission check failed', 'forbidden', /Permission check failed/],
     [400, 'Parameter verification failed.', 'rejected', /Parameter verification failed/],
-    [404, 'Not Found', 'not-supported', /does not know this call/],
-    [501, "Method 'GET /cluster/status' is unknown", 'not-supported', /does not know this call/],
+    [404, 'Not Found', 'not-supported', /does not support this call/],
+    [501, "Method 'GET /cluster/status' is unknown", 'not-supported', /does not support this call/],
     [595, 'No route to host', 'peer-unreachable', /No route to host/],
     [596, 'Connection timed out', 'peer-unreachable', /timed out/],
     [500, "cfs-lock 'file-replication_cfg' error: no quorum!", 'no-quorum', /no quorum/],
@@ -254,7 +254,7 @@ describe('failed calls', () => {
     const data = Array.from({ length: 500 }, (_, i) => `line ${i} ${Math.sin(i)}`)
     expect(await failing(() => ({ data, gzip, cutAt: 900 }))).toMatchObject({
       code: 'malformed-answer',
-      sentence: expect.stringMatching(/broke off its reply after 900 bytes/),
+      sentence: expect.stringMatching(/closed the connection mid-response after 900 bytes/),
     })
   })
 

@@ -19,7 +19,7 @@ export type CallOptions = {
   readonly signal?: AbortSignal
   readonly maxBytes?: number
   /** A multiplier of the timeout, for calls that are known to be slow. */
-  readonly patience?: number
+  readonly timeoutFactor?: number
 }
 
 export type ApiAnswer = {
@@ -61,7 +61,7 @@ export class Endpoint {
   readonly #connection: Connection | undefined
   readonly #identity: Identity
   readonly #stats: CallStats
-  readonly #veiled = (text: string) => this.#identity.veiled(text)
+  readonly #veiled = (text: string) => this.#identity.redact(text)
   readonly #slots = new Slots(CALLS_AT_ONCE)
   readonly #closing = new AbortController()
   #node: string | undefined
@@ -81,7 +81,7 @@ export class Endpoint {
   }
 
   /** Sets the node name that is used in error messages. */
-  knownAs(node: string): void {
+  setNodeName(node: string): void {
     this.#node = node
   }
 
@@ -106,21 +106,24 @@ export class Endpoint {
   async callText(
     request: ApiRequest,
     options: CallOptions,
-    beyond: 'fail' | 'keep-end',
+    onOverflow: 'fail' | 'keep-end',
   ): Promise<CallOutcome<TextAnswer>> {
     const { clock, timeoutMs, overall } = this.#parts
-    const deadline = new Deadline(clock, timeoutMs * (options.patience ?? 1), [this.#closing.signal, options.signal])
+    const deadline = new Deadline(clock, timeoutMs * (options.timeoutFactor ?? 1), [
+      this.#closing.signal,
+      options.signal,
+    ])
     try {
       if (!(await this.#slots.take(deadline.signal))) return this.#ended(request, deadline, false)
       try {
         if (!(await overall.take(deadline.signal))) return this.#ended(request, deadline, false)
         try {
-          return await this.#authorized(request, options, beyond, deadline)
+          return await this.#authorized(request, options, onOverflow, deadline)
         } finally {
-          overall.give()
+          overall.release()
         }
       } finally {
-        this.#slots.give()
+        this.#slots.release()
       }
     } finally {
       deadline.end()
@@ -130,7 +133,7 @@ export class Endpoint {
   async #authorized(
     request: ApiRequest,
     options: CallOptions,
-    beyond: 'fail' | 'keep-end',
+    onOverflow: 'fail' | 'keep-end',
     deadline: Deadline,
   ): Promise<CallOutcome<TextAnswer>> {
     const login = {
@@ -141,7 +144,7 @@ export class Endpoint {
       const shown = await this.#identity.headers(request.method, login)
       if (deadline.signal.aborted) return this.#ended(request, deadline, false)
       if (!shown.ok) return this.#failed(request, shown.code, shown.sentence, false)
-      const limit = { maxBytes: options.maxBytes ?? MAX_BYTES, beyond }
+      const limit = { maxBytes: options.maxBytes ?? MAX_BYTES, onOverflow }
       const sent = this.#parts.clock.now()
       const answer = await this.#exchange(request, shown.headers, limit, deadline)
       const at = this.#parts.clock.now()
@@ -164,7 +167,7 @@ export class Endpoint {
     deadline: Deadline,
   ): Promise<Result<{ data: unknown }, NoHeaders>> {
     const request = { method: 'POST', path: '/access/ticket', params } as const
-    const answer = await this.#exchange(request, {}, { maxBytes: 65_536, beyond: 'fail' }, deadline)
+    const answer = await this.#exchange(request, {}, { maxBytes: 65_536, onOverflow: 'fail' }, deadline)
     const refusal = answer.ok && answer.status !== 200 ? refusalOf(answer, 'POST', this.#veiled) : undefined
     this.#stats.count('login', 0, answer.ok ? answer.wireBytes : 0, answer.ok ? refusal?.code : answer.code)
     if (!answer.ok) return answer
@@ -179,11 +182,11 @@ export class Endpoint {
   async #exchange(
     request: ApiRequest,
     headers: Readonly<Record<string, string>>,
-    limit: { readonly maxBytes: number; readonly beyond: 'fail' | 'keep-end' },
+    limit: { readonly maxBytes: number; readonly onOverflow: 'fail' | 'keep-end' },
     deadline: Deadline,
   ) {
     if (this.#connection === undefined) {
-      const sentence = 'was not asked: its address does not begin with https://'
+      const sentence = 'was not contacted: its address does not begin with https://'
       return { ok: false, code: 'tls', sentence, mayHaveArrived: false } as const
     }
     const { target, body } = written(request)

@@ -21,7 +21,7 @@ export interface Identity {
   /** Handles a 401 response to these headers, and reports whether a retry may succeed. */
   refused(headers: Headers): boolean
   /** Redacts secrets from a server's text, because a server may echo what it received. */
-  veiled(text: string): string
+  redact(text: string): string
 }
 
 export type Revealed = Result<{ value: string }, CodedFailure<'secret-missing'>>
@@ -31,13 +31,13 @@ function revealed(secret: Revealable): Revealed {
     return { ok: true, value: secret.reveal() }
   } catch (error) {
     if (!(error instanceof SecretMissing)) throw error
-    return { ok: false, code: 'secret-missing', sentence: `was not asked: ${error.message}` }
+    return { ok: false, code: 'secret-missing', sentence: `was not contacted: ${error.message}` }
   }
 }
 
 function veil(text: string, secrets: readonly (string | undefined)[]): string {
   return secrets.reduce<string>(
-    (veiled, secret) => (secret === undefined || secret === '' ? veiled : veiled.replaceAll(secret, '***')),
+    (redacted, secret) => (secret === undefined || secret === '' ? redacted : redacted.replaceAll(secret, '***')),
     text,
   )
 }
@@ -60,7 +60,7 @@ export class Token implements Identity {
     if (!secret.ok) return secret
     const value = secret.value.startsWith(`${id}=`) ? secret.value.slice(id.length + 1) : secret.value
     if (!/^[\x21-\x7e]+$/.test(value)) {
-      const sentence = 'was not asked: the secret of the token is empty or contains invalid characters'
+      const sentence = 'was not contacted: the secret of the token is empty or contains invalid characters'
       return { ok: false, code: 'secret-missing', sentence }
     }
     this.#shown = value
@@ -71,7 +71,7 @@ export class Token implements Identity {
     return false
   }
 
-  veiled(text: string): string {
+  redact(text: string): string {
     return veil(text, [this.#shown])
   }
 }
@@ -110,7 +110,7 @@ export class TicketSession implements Identity {
     return true
   }
 
-  veiled(text: string): string {
+  redact(text: string): string {
     return veil(text, [this.#password, this.#ticket?.value, this.#ticket?.cookie, this.#ticket?.csrf])
   }
 
@@ -134,7 +134,7 @@ export class TicketSession implements Identity {
       return { ok: false, code: 'unauthorized', sentence }
     }
     if (typeof data.ticket !== 'string' || typeof data.CSRFPreventionToken !== 'string') {
-      return { ok: false, code: 'malformed-answer', sentence: 'gave no ticket for the login' }
+      return { ok: false, code: 'malformed-answer', sentence: 'returned no ticket for the login' }
     }
     this.#ticket = {
       value: data.ticket,

@@ -14,22 +14,26 @@ const MAX_WORDS = 300
 export function refusalOf(
   answer: RawAnswer,
   method: 'GET' | 'POST' | 'PUT' | 'DELETE',
-  veiled: (text: string) => string,
+  redact: (text: string) => string,
 ): Refusal {
   const { status } = answer
   // Secrets are redacted before truncation, because a partial secret would no longer be recognized.
-  const words = tidy(veiled(wordsOf(answer)))
+  const words = tidy(redact(wordsOf(answer)))
   if (status === 401) return refusal('unauthorized', 'does not accept the credentials', words)
   if (status === 403) return forbidden(words)
-  if (status === 404 || status === 501) return refusal('not-supported', 'does not know this call', words)
+  if (status === 404 || status === 501) return refusal('not-supported', 'does not support this call', words)
   // AnyEvent::HTTP uses these codes when pveproxy cannot reach the node or pvedaemon to which it forwards the call.
   if (status >= 595 && status <= 599) return refusal('peer-unreachable', 'could not forward the call', words)
   if (status >= 300 && status < 400) {
-    return refusal('malformed-answer', `answers ${status}, a redirect: this is not the address of a Proxmox API`, '')
+    return refusal(
+      'malformed-answer',
+      `returned a redirect (${status}), so this is not the address of a Proxmox API`,
+      '',
+    )
   }
-  if (status >= 400 && status < 500) return refusal('rejected', `refuses the call (${status})`, words)
+  if (status >= 400 && status < 500) return refusal('rejected', `rejected the call (${status})`, words)
   if (status >= 500) return serverError(status, words, method)
-  return refusal('malformed-answer', `answers ${status}, which the Proxmox API never does`, words)
+  return refusal('malformed-answer', `returned status ${status}, which the Proxmox API never uses`, words)
 }
 
 /** Parses `Permission check failed (/nodes/pve1, Sys.Modify)`, which may also list two privileges separated by `|`. */
@@ -55,7 +59,7 @@ function serverError(status: number, words: string, method: 'GET' | 'POST' | 'PU
   if (/hostname lookup .* failed|no such (?:cluster )?node|Configuration file .* does not exist/i.test(words)) {
     return refusal('not-found', 'cannot find the node or guest', words)
   }
-  return refusal('server-error', `answers ${status}`, words)
+  return refusal('server-error', `returned status ${status}`, words)
 }
 
 function refusal(code: ApiFailure, sentence: string, words: string): Refusal {

@@ -29,7 +29,7 @@ export class Slots {
     })
   }
 
-  give(): void {
+  release(): void {
     const [next] = this.#waiting
     if (next === undefined) {
       this.#taken -= 1

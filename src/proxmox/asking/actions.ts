@@ -59,7 +59,7 @@ function tooOldToDisarm(cluster: ClusterAsk): ActOutcome | undefined {
   const old = Object.values(cluster.views().views).find(({ ha }) => ha?.value.armed === 'unknown')
   if (old === undefined) return undefined
   const has = old.version === undefined ? '' : ` (Proxmox VE ${old.version.value.version})`
-  const sentence = `HA can be disarmed by the API with pve-ha-manager 5.1.3 and later, which ${old.node}${has} does not have. It comes with Proxmox VE 9.2, and with the updates of 9.1.`
+  const sentence = `Disarming HA through the API needs pve-ha-manager 5.1.3 or later, which ${old.node}${has} does not have. It comes with Proxmox VE 9.2, and with the updates of 9.1.`
   return failure('not-supported', sentence)
 }
 
@@ -169,7 +169,7 @@ export async function waitForTask(
     if (signal?.aborted === true) return failure('aborted', `The wait for task ${upid} was cancelled.`)
     if (outcome.ok) {
       const end = readTaskEnd(upid, outcome.value.data)
-      if (end === undefined) return failure('malformed-answer', `The answer about the task ${upid} has no status.`)
+      if (end === undefined) return failure('malformed-answer', `The response about task ${upid} has no status.`)
       if (end !== 'running') {
         const exitStatus = end.ok ? end.exitStatus : await explainTask(cluster, upid, end.exitStatus, signal)
         return { ok: true, value: { ...end, exitStatus } }
@@ -177,7 +177,10 @@ export async function waitForTask(
     } else if (outcome.code === 'forbidden' || outcome.code === 'aborted') return outcome
     last = outcome.ok ? '' : ` The last status check failed: ${outcome.sentence}`
     if (elapsedMs(began, cluster.clock.now()) >= limitMs) {
-      return failure('timeout', `The task ${upid} had not ended after ${spell(limitMs)}; it may still run.${last}`)
+      return failure(
+        'timeout',
+        `The task ${upid} had not ended after ${spell(limitMs)} and may still be running.${last}`,
+      )
     }
     await cluster.clock.sleep(pauseMs, signal)
   }

@@ -41,14 +41,14 @@ export async function askJournal(
     ...(ranged ? {} : { lastentries: Math.max(1, whole(lastEntries ?? 1000) ?? 1) }),
   }
   const maxBytes = Math.min(query.maxBytes ?? DEFAULT_JOURNAL_BYTES, MAX_JOURNAL_BYTES)
-  const options = { section: 'journal', maxBytes, patience: JOURNAL_PATIENCE, signal }
+  const options = { section: 'journal', maxBytes, timeoutFactor: JOURNAL_PATIENCE, signal }
   const outcome = await cluster.ask('read', node, (endpoint) =>
     endpoint.callText({ method: 'GET', path: JOURNAL_PATH, params }, options, 'keep-end'),
   )
   if (!outcome.ok) return outcome
   const part = readJournal(outcome.value.text, outcome.value.droppedBytes)
   if (part === undefined)
-    return failure('malformed-answer', `The answer to GET ${JOURNAL_PATH} of ${node} is not a journal.`)
+    return failure('malformed-answer', `The response to GET ${JOURNAL_PATH} of ${node} is not a journal.`)
   const tooMany = ranged && lastEntries !== undefined && part.lines.length > lastEntries
   const cut = tooMany ? { ...part, lines: part.lines.slice(-Math.max(1, lastEntries)), truncated: true } : part
   return { ok: true, value: cut }
@@ -70,7 +70,7 @@ export async function askHistory(
   const place = placeOf(cluster, query.target)
   if (place === undefined) {
     const forms = 'node/NAME, qemu/ID, lxc/ID or storage/NODE/NAME'
-    return failure('not-found', `There is no ${query.target} in any node's view (a target is ${forms}).`)
+    return failure('not-found', `No node reports ${query.target}. A target has the form ${forms}.`)
   }
   const params = { ...place.params, timeframe: query.timeframe, cf: query.cf }
   const outcome = await cluster.ask('read', place.node, (endpoint) =>
@@ -79,7 +79,7 @@ export async function askHistory(
   if (!outcome.ok) return outcome
   const points = readHistory(outcome.value.data)
   if (points !== undefined) return { ok: true, value: points }
-  return failure('malformed-answer', `The answer to GET ${place.path} is not round-robin data.`)
+  return failure('malformed-answer', `The response to GET ${place.path} is not round-robin data.`)
 }
 
 type Place = { readonly node: string; readonly path: string; readonly params: NonNullable<ApiRequest['params']> }
@@ -150,7 +150,7 @@ export async function askPermissions(
   if (!outcome.ok) return outcome
   const permissions = readPermissions(outcome.value.data)
   if (permissions !== undefined) return { ok: true, value: permissions }
-  return failure('malformed-answer', 'The answer to GET /access/permissions has an unexpected format.')
+  return failure('malformed-answer', 'The response to GET /access/permissions has an unexpected format.')
 }
 
 const MAC = /(?:^|,)(?:mac=)?([0-9a-f]{2}(?::[0-9a-f]{2}){5})(?:,|$)/i
@@ -171,7 +171,7 @@ export async function askWakeAddress(
   if (!outcome.ok) return outcome
   const config = row(outcome.value.data)
   if (config === undefined) {
-    return failure('malformed-answer', `The answer to GET /nodes/${node}/config has an unexpected format.`)
+    return failure('malformed-answer', `The response to GET /nodes/${node}/config has an unexpected format.`)
   }
   return { ok: true, value: MAC.exec(text(config.wakeonlan))?.[1] }
 }
@@ -191,7 +191,7 @@ export async function askStorages(
   if (!outcome.ok) return outcome
   const storages = readStorage(outcome.value.data)
   if (storages !== undefined) return { ok: true, value: storages }
-  return failure('malformed-answer', `The answer to GET /nodes/${node}/storage has an unexpected format.`)
+  return failure('malformed-answer', `The response to GET /nodes/${node}/storage has an unexpected format.`)
 }
 
 const LOG_PAGE_LINES = 2_000

@@ -26,13 +26,13 @@ export function restorePoints(
     const outcome = await cluster.ask('read', node, (endpoint) =>
       endpoint.call(
         { method: 'GET', path, params: { node, ...params } },
-        { section: 'action', patience: PATIENCE, signal },
+        { section: 'action', timeoutFactor: PATIENCE, signal },
       ),
     )
     if (!outcome.ok) return outcome
     const value = rows(outcome.value.data)
     return value === undefined
-      ? failure('malformed-answer', `The answer to GET ${path} is not a list.`)
+      ? failure('malformed-answer', `The response to GET ${path} is not a list.`)
       : { ok: true, value }
   }
   const task = async (method: 'POST' | 'DELETE', path: string, params: ApiRequest['params']) => {

@@ -190,7 +190,7 @@ export class EndpointPoller {
     task.applied = turn
     if (section === 'status') this.#heed(outcome as SectionOutcome<ClusterStatus>)
     this.#apply(section, outcome)
-    return failure ?? (outcome.ok && 'beside' in outcome ? outcome.beside?.code : undefined)
+    return failure ?? (outcome.ok && 'partialFailure' in outcome ? outcome.partialFailure?.code : undefined)
   }
 
   #apply(section: Section, outcome: SectionOutcome<unknown>): void {
@@ -201,7 +201,8 @@ export class EndpointPoller {
     }
     this.#forget(section)
     if ('unchanged' in outcome) return
-    if (outcome.beside !== undefined) this.#errors = { ...this.#errors, [section]: errorOf(outcome.beside) }
+    if (outcome.partialFailure !== undefined)
+      this.#errors = { ...this.#errors, [section]: errorOf(outcome.partialFailure) }
     const before = this.#reads[section] as Read<unknown> | undefined
     const read = readAgain(section, before, { at: outcome.at, value: outcome.value })
     this.#reads = { ...this.#reads, [section]: read }
@@ -226,7 +227,7 @@ export class EndpointPoller {
     const name = localName(outcome.value)
     // A different node now responds at this address, so the data of the previous one is discarded.
     if (name !== localName(this.#reads.status?.value)) this.#reads = {}
-    if (name !== undefined) this.endpoint.knownAs(name)
+    if (name !== undefined) this.endpoint.setNodeName(name)
     this.#rise()
   }
 

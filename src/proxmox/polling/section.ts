@@ -54,7 +54,7 @@ export type Asking = {
  * The result of polling a section. `unchanged` means that no request was needed and the previous value still applies.
  */
 export type SectionOutcome<T> =
-  | { readonly ok: true; readonly at: At; readonly value: T; readonly beside?: CallFailure }
+  | { readonly ok: true; readonly at: At; readonly value: T; readonly partialFailure?: CallFailure }
   | { readonly ok: true; readonly at: At; readonly unchanged: true }
   | CallFailure
 
@@ -84,6 +84,6 @@ export function readValue<T>(answer: ApiAnswer, path: string, value: T | undefin
 }
 
 export function notUnderstood(at: At, path: string): CallFailure {
-  const sentence = `The answer to GET ${path} does not have the format of Proxmox VE 7.4 to 9.2.`
+  const sentence = `The response to GET ${path} does not have the format of Proxmox VE 7.4 to 9.2.`
   return { ok: false, code: 'malformed-answer', sentence, at, mayHaveArrived: true }
 }

@@ -87,6 +87,6 @@ const updatesSection: SectionReader<'updates'> = {
     if (list.ok && pending === undefined) return notUnderstood(list.value.at, PENDING)
     if (pending !== undefined) return { ok: true, at: versions.value.at, value: { ...kernels, pending } }
     const value = { ...kernels, pending: [], pendingUnknown: true }
-    return { ok: true, at: versions.value.at, value, ...(list.ok ? {} : { beside: list }) }
+    return { ok: true, at: versions.value.at, value, ...(list.ok ? {} : { partialFailure: list }) }
   },
 }

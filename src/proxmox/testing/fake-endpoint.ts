@@ -16,7 +16,7 @@ export function fakeEndpoint(name: string, clock: Clock, script: Script, timeout
     script,
     asked: [] as Asked[],
     closed: false,
-    knownAs: () => {},
+    setNodeName: () => {},
     stats: () => [],
     close: () => {
       fake.closed = true
