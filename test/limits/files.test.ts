@@ -70,7 +70,7 @@ test('a pipe that stays empty is refused after 30 s', () => {
     nowMs += 1_000
     return 'timed-out'
   })
-  expect(formatProblems(problemsOfFile())).toContain('nothing came out of it within 30 s')
+  expect(formatProblems(problemsOfFile())).toContain('reading from it timed out after 30 s')
   expect(nowMs).toBe(30_000)
 })
 
@@ -79,7 +79,7 @@ test('a reload that is still reading after 5 min is refused', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const reading = readApart(file, {}, never)
   vi.advanceTimersByTime(300_000)
-  expect(await reading).toEqual({ ok: false, sentence: 'reading it took longer than 300 s and was aborted.' })
+  expect(await reading).toEqual({ ok: false, sentence: 'reading it took longer than 5 min and was aborted.' })
 })
 
 test('a reload reads with a heap of 1 GiB, and is refused if that process dies', async () => {

@@ -44,7 +44,9 @@ describe('the Node that runs the program', () => {
     put('system/node', 'v20.1.0', { judges: 1 })
     expect(find('clone')).toMatchObject({
       status: 69,
-      err: expect.stringMatching(/^proxmox-watchdog: No Node came along.* Node v20\.1\.0 .*too old: install 24\.15/),
+      err: expect.stringMatching(
+        /^proxmox-watchdog: No bundled Node was found.* Node v20\.1\.0 .*too old: install 24\.15/,
+      ),
     })
   })
 

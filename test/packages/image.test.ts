@@ -151,7 +151,10 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
       err: expect.stringMatching(/belongs to user 0, .* `chown -R 10001:10001`/),
     })
     chownSync(volume, 10001, 10001)
-    expect(await start(':ro')).toMatchObject({ code: 78, err: expect.stringMatching(/read-only\. Mount it so/) })
+    expect(await start(':ro')).toMatchObject({
+      code: 78,
+      err: expect.stringMatching(/read-only\. Mount it read-write/),
+    })
     const first = await containers.run(
       'podman',
       'run',
