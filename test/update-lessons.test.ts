@@ -2,12 +2,12 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { text } from './tidy/files.ts'
 
-const rows = [...text('docs/rolling-updates.md').matchAll(/^\| (\d+) \|.*\| (.*) \|$/gm)].map(
+const rows = [...text('test/sim/updates/README.md').matchAll(/^\| (\d+) \|.*\| (.*) \|$/gm)].map(
   ([, number, cell = '']) => ({
     number: Number(number),
     tests: [...cell.matchAll(/\[(.+?)\]\((.+?)\)/g)].map(([, title = '', link = '']) => ({
       title,
-      file: join('docs', link),
+      file: join('test/sim/updates', link),
     })),
   }),
 )
