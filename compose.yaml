@@ -1,4 +1,4 @@
-# Start this with `docker compose up --detach --build`. See docs/container.md.
+# Start this with `docker compose up --detach --build`. See docs/install.md#container.
 services:
   watchdog:
     build: .

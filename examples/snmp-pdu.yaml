@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./proxmox-watchdog.schema.json
-# A server with two power supplies on an APC and an Eaton rack PDU, switched over SNMP. See docs/pdu.md.
+# A server with two power supplies on an APC and an Eaton rack PDU, switched over SNMP. See docs/power-devices.md#rack-pdus.
 mode: dry-run
 
 http: { listen: 127.0.0.1 }

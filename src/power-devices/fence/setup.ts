@@ -24,7 +24,7 @@ export const setup: DeviceSetup<FenceSettings> = {
       return failed(
         'not-supported',
         'Name the agent, such as --set agent=fence_apc_snmp or --set agent=fence_eaton_snmp. ' +
-          'An agent that takes no address and login is configured by hand: see docs/pdu.md.',
+          'An agent that takes no address and login is configured by hand: see docs/power-devices.md#rack-pdus.',
       )
     }
     const given = isRecord(overrides.options) ? overrides.options : {}
