@@ -1,6 +1,6 @@
 /**
- * Every reason not to begin cutting power: a stable code (also a metric label) and what it means for a person.
- * A guard refuses to *begin*; it never stops an ON.
+ * The reasons not to cut power, each with a stable code (also a metric label) and a description. A guard only prevents
+ * an OFF; it never blocks an ON.
  */
 export const GUARDS = {
   'host-alive': 'The host answered within the window: a host that responds is not power-cycled.',
@@ -47,17 +47,17 @@ export const GUARDS = {
 
 export type GuardCode = keyof typeof GUARDS
 
-/** A reason not to act now. `sentence` names what was seen and, if known, until when it holds. */
+/** A reason not to act now. `sentence` describes what was observed and, if known, how long the hold lasts. */
 export type Hold<Code extends string = string> = {
   readonly code: Code
   readonly sentence: string
-  /** It does not pass without a person, so nothing waits for it. */
+  /** Whether only an operator can lift the hold, so that waiting for it is pointless. */
   readonly lasting?: boolean
 }
 
 export type Severity = 'debug' | 'info' | 'warning' | 'critical'
 
-/** Everything the watchdog reports: a stable code, how loud it is, and what it means. */
+/** All events that the watchdog reports, each with a stable code, a severity and a description. */
 export const EVENT_CODES = {
   'watchdog-started': ['info', 'The watchdog started.'],
   'watchdog-stopping': ['info', 'The watchdog was asked to stop.'],

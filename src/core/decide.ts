@@ -19,12 +19,12 @@ import { takeReadings } from './ups/battery/units.ts'
 import { withLastRunning } from './ups/guests/progress.ts'
 import { stepPower } from './ups/step.ts'
 
-/** A part of deciding that is handed in, so that its code is loaded only where it is configured. */
+/** A step of the decision that the caller injects, so that its code is loaded only if the feature is configured. */
 export type Slice = (draft: Draft, input: Input) => void
 
 /**
- * The whole of deciding: what changes, what is reported, and what to do after the commit. Synchronous and deterministic.
- * The slices run in a fixed order, each seeing what those before it have changed.
+ * Computes the state changes, the events and the effects to run after the commit. It is synchronous and deterministic.
+ * The steps run in a fixed order, and each sees the changes of the earlier ones.
  */
 export function decide(state: State, input: Input, now: At, stepUpdates?: Slice): Decision {
   const draft = new Draft(state, now)
@@ -42,7 +42,7 @@ export function decide(state: State, input: Input, now: At, stepUpdates?: Slice)
   return draft.decision()
 }
 
-/** Takes an input in. An instance that does not lead goes no further than this. */
+/** Records an input in the state. An instance that is not the leader runs only this step. */
 export function observe(draft: Draft, input: Input): void {
   switch (input.kind) {
     case 'started':
@@ -91,20 +91,23 @@ export function observe(draft: Draft, input: Input): void {
       })
     case 'stopping':
       return prepareToStop(draft)
-    // Only alerts are made of it.
+    // This input only produces alerts.
     case 'observed':
-    // Taken by the plans for updates and power failures.
+    // The update and power failure plans handle these inputs.
     case 'update-order':
     case 'update-sight':
     case 'action-result':
-    // Taken by `decidePaired`.
+    // `decidePaired` handles this input.
     case 'pair':
     case 'wake':
       return
   }
 }
 
-/** How large a cluster is outlasts a restart: while its only node is dead, nobody else could say that it has no other. */
+/**
+ * Stores the feeds. The cluster size is persisted, because after a restart a dead single node cannot report that it has
+ * no peers.
+ */
 function takeFeeds(draft: Draft, feeds: Feeds): void {
   const before = feedsOf(draft.state).peers
   const dated = Object.entries(feeds.peers).map(([cluster, view]) => {
@@ -121,7 +124,7 @@ function takeFeeds(draft: Draft, feeds: Feeds): void {
   }
 }
 
-/** The engine has put the new policy into the state; what was seen of hosts that are gone or moved is forgotten. */
+/** Discards the observations of removed or readdressed hosts after the engine has put a new policy into the state. */
 function configured(draft: Draft, moved: readonly string[]): void {
   const names = new Set(draft.state.policy.hosts.map(({ name }) => name))
   for (const host of Object.keys(draft.state.hostsNow)) if (!names.has(host)) draft.put('hostsNow', host, undefined)

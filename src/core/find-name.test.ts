@@ -8,6 +8,6 @@ test.each([
   ['rack', 'rack'],
   ['RACK', undefined],
   ['pve', undefined],
-])('%s is %s', (given, meant) => {
+])('findName resolves %s to %s', (given, meant) => {
   expect(findName(['pve1', 'Rack', 'rack', 'pve1'], given)).toBe(meant)
 })

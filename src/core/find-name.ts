@@ -1,6 +1,6 @@
 /**
- * The name among those known that somebody meant: exactly so, else the only one that differs by upper and lower case
- * alone. Undefined where there is none, or where there are several.
+ * Returns the known name that equals `given`, or else the only one that matches it case-insensitively. Returns
+ * undefined if none or several match.
  */
 export function findName(known: Iterable<string>, given: string): string | undefined {
   const names = new Set(known)

@@ -51,11 +51,11 @@ function roundOf(policy: Policy, round: number, says: 'life' | 'silence', atMs: 
   return { kind: 'round', round, evidence }
 }
 
-/** Work is counted by what is read of hosts, devices and rows, since time on a busy machine says nothing. */
+/** Measures work by counting reads of hosts, devices and rows, because timings are unreliable on a busy machine. */
 class Counter {
   count = 0
 
-  /** The same, with each reading of a property counted. */
+  /** Wraps an object so that every property read is counted. */
   of<T extends object>(thing: T): T {
     return new Proxy(thing, {
       get: (target, key, receiver) => {
@@ -106,7 +106,7 @@ class Site {
   }
 }
 
-/** What ten times the hosts may cost. */
+/** The maximum growth of the work for ten times as many hosts. */
 const MAX_GROWTH = 12
 
 test.each<[string, (site: Site) => number]>([
@@ -118,7 +118,7 @@ test.each<[string, (site: Site) => number]>([
         planSituation({ format: SITUATION_FORMAT, version: SITUATION_VERSION, at: at(nowMs), state })
       }),
   ],
-])('a site of which every host is dead %s in time that grows with its size, not with its square', (_, work) => {
+])('a site whose hosts are all dead %s with linear rather than quadratic work', (_, work) => {
   const workOf = (count: number) => {
     const site = new Site(count)
     site.look()

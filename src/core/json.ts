@@ -1,4 +1,4 @@
-/** The value that a text holds; undefined where it is not JSON. */
+/** Parses JSON. Returns undefined if the text is invalid. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
@@ -7,7 +7,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** The object that a text holds; undefined where it holds anything else, a list included. */
+/** Parses a JSON object. Returns undefined for any other value, including an array. */
 export function parseJsonObject(text: string): Readonly<Record<string, unknown>> | undefined {
   const value = parseJson(text)
   return isRecord(value) ? value : undefined

@@ -1,30 +1,30 @@
 import { describe, expect, it } from 'vitest'
 import { clip, cutBelow, widthOf, wrap, wrapLines } from './layout.ts'
 
-describe('text on a terminal', () => {
-  it('is broken between words, and goes on where it should', () => {
+describe('terminal layout', () => {
+  it('a long line is wrapped between words, and its continuation is indented', () => {
     expect(wrap('  pve3 is down for 12 min 5 s.', 18, '    ')).toBe('  pve3 is down for\n    12 min 5 s.')
   })
 
-  it('keeps a number with its unit, and a URL whole', () => {
+  it('wrapping keeps a number with its unit and never splits a URL', () => {
     expect(wrap('the battery has 52 % left', 18, '')).toBe('the battery has\n52 % left')
     expect(wrap('see https://example.com/a/long/way now', 12, '  ')).toBe(
       'see\n  https://example.com/a/long/way\n  now',
     )
   })
 
-  it('is as wide as it looks: colours take no place, emoji take two', () => {
+  it('colour codes have no width, and emoji are two columns wide', () => {
     expect(widthOf('\u001b[31mred\u001b[0m')).toBe(3)
     expect(widthOf('🔥 中')).toBe(5)
     expect(clip('\u001b[36moff, on in 7m0s\u001b[0m', 3)).toBe('\u001b[36moff\u001b[0m')
   })
 
-  it('is left alone where there is no edge', () => {
+  it('text is not wrapped if the terminal has no width limit', () => {
     const long = 'word '.repeat(100)
     expect([wrapLines(long, 0), clip(long, 0), cutBelow(long, 0)]).toEqual([long, long, long])
   })
 
-  it('is cut at the bottom, and says so', () => {
+  it('text with too many lines is truncated with a note', () => {
     expect(cutBelow('a\nb\nc\nd', 3)).toBe('a\nb\n... 2 more lines')
     expect(cutBelow('a\nb\nc', 3)).toBe('a\nb\nc')
   })

@@ -1,15 +1,17 @@
-/** How text fits a terminal: widths and lines, for everything that is shown to people. */
+/** This file measures, wraps and truncates text for a terminal. */
 
 const STYLES = /\p{Cc}\[[\d;]+m/gu
 const NO_PLACE = /\p{Mn}|\u200d/gu
 const TWO_PLACES =
   /[\p{Emoji_Presentation}\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60]/u
 
-/** A number and its unit are read as one word. */
+/** Matches the space between a number and its unit, where a line must not break. */
 const BEFORE_UNIT = /(?<=\d) (?=(?:%|m?s|min|h|d|W|[KMGTP]?i?B(?:\/s)?)(?![\w/]))/g
 const GLUE = '\u00a0'
 
-/** Places that text takes on a terminal: none for colours, two for emoji and for the signs of East Asia. */
+/**
+ * Returns the width of a text in terminal columns. Colour codes take none; emoji and East Asian characters take two.
+ */
 export function widthOf(text: string): number {
   let width = 0
   for (const character of text.replaceAll(STYLES, '').replaceAll(NO_PLACE, '')) {
@@ -19,8 +21,8 @@ export function widthOf(text: string): number {
 }
 
 /**
- * Breaks a line at its spaces so that it fits, with `indent` before each line but the first; 0 columns: never. A word is
- * never broken, however long: a URL or a command stays whole.
+ * Wraps a line at spaces, and puts `indent` before each continuation line. 0 columns disables wrapping. Words are never
+ * split, so URLs and commands stay intact.
  */
 export function wrap(text: string, columns: number, indent: string): string {
   if (columns === 0 || widthOf(text) <= columns) return text
@@ -39,7 +41,7 @@ export function wrap(text: string, columns: number, indent: string): string {
   return [...lines, line.trimEnd()].join('\n').replaceAll(GLUE, ' ')
 }
 
-/** Every line that is too long goes on below, a little further in than it began. */
+/** Wraps each long line, and indents its continuation by two more spaces. */
 export function wrapLines(text: string, columns: number): string {
   if (columns === 0) return text
   return text
@@ -48,7 +50,7 @@ export function wrapLines(text: string, columns: number): string {
     .join('\n')
 }
 
-/** As many lines as there is room for; the last of them says how many are missing. */
+/** Truncates a text to `rows` lines. The last line says how many were omitted. */
 export function cutBelow(text: string, rows: number): string {
   const lines = text.split('\n')
   if (rows <= 0 || lines.length <= rows) return text
@@ -56,12 +58,12 @@ export function cutBelow(text: string, rows: number): string {
   return [...shown, `... ${lines.length - shown.length} more lines`].join('\n')
 }
 
-/** One line as far as there is room for it, with its colours. */
+/** Truncates a line to `columns`, keeping its colour codes. */
 export function clip(line: string, columns: number): string {
   if (columns === 0 || widthOf(line) <= columns) return line
   let width = 0
   const pieces = line.split(/(\p{Cc}\[[\d;]+m)/u).map((piece, index) => {
-    // Every second piece is a colour.
+    // The pieces at odd indexes are colour codes.
     if (index % 2 === 1) return piece
     const shown = [...piece].filter((character) => {
       width += widthOf(character)

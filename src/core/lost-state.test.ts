@@ -36,13 +36,13 @@ function started(...breadcrumbs: readonly FoundBreadcrumb[]): State {
   return step(initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0)), input, 0)
 }
 
-test('a timer that may run inside the device is disarmed before the breadcrumb is forgotten', () => {
+test('a device timer that may be running is disarmed before the breadcrumb is removed', () => {
   const state = started(breadcrumb({}))
   const operation = state.intents['plan-41']
   expect(operation?.legs[0]?.timerArmed).toBe('yes')
 })
 
-test('a number that a breadcrumb bears is given to no other operation', () => {
+test('the ID of a breadcrumb is not reused for another power operation', () => {
   const breadcrumbs = [
     breadcrumb({}),
     breadcrumb({ intent: 'plan-1000', device: 'gone' }),
@@ -53,7 +53,7 @@ test('a number that a breadcrumb bears is given to no other operation', () => {
   expect(state.meta.meta?.nextId).toBeGreaterThan(1000)
 })
 
-test('an outlet that was found off before its breadcrumb was read is ours, and turned on', () => {
+test('an outlet that was found off before its breadcrumb was read is still turned on', () => {
   const snapshot = initialState(EMPTY_SNAPSHOT, HOSTLESS, at(0))
   const begun = step(snapshot, { kind: 'started', breadcrumbs: [], unreadBreadcrumbs: { lastId: 41 } }, 0)
   expect(begun.meta.meta?.nextId).toBe(42)
@@ -67,6 +67,7 @@ test('an outlet that was found off before its breadcrumb was read is ours, and t
   expect(paid.roundNow.now?.marksUnread).toBe(false)
   expect(Object.keys(paid.intents)).toEqual(['plan-41'])
   expect(paid.outlets['strip/1']?.personOffSince).toBeUndefined()
-  // What a person did before this process began was known to the one that left the breadcrumb.
+  // An outlet that a person turned off before this process started was already known to the process that left the
+  // breadcrumb.
   expect(step(person(-5_000), found, 10_000).intents).toEqual({})
 })

@@ -12,11 +12,11 @@ test.each([
   [7_260_000, '2 h 1 min'],
   [172_800_000, '2 d 0 h'],
   [180_000_000, '2 d 2 h'],
-])('%i ms is spelled %s', (ms, text) => expect(spell(ms)).toBe(text))
+])('a duration of %i ms is formatted as %s', (ms, text) => expect(spell(ms)).toBe(text))
 
 test.each([
   [[], ''],
   [['a'], 'a'],
   [['a', 'b'], 'a and b'],
   [['a', 'b', 'c'], 'a, b and c'],
-])('%j is listed as %s', (words, text) => expect(list(words)).toBe(text))
+])('the list %j is formatted as %s', (words, text) => expect(list(words)).toBe(text))

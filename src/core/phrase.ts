@@ -1,6 +1,6 @@
-/** Words for durations and lists in sentences for people. */
+/** This file formats durations and lists for messages. */
 
-/** `95000` as `1 min 35 s`; `600000` as `10 min`. */
+/** Formats a duration in milliseconds, such as `1 min 35 s` for 95000 or `10 min` for 600000. */
 export function spell(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000))
   if (seconds < 60) return `${seconds} s`
@@ -11,18 +11,18 @@ export function spell(ms: number): string {
   return `${Math.floor(hours / 24)} d ${hours % 24} h`
 }
 
-/** `a, b and c`. */
+/** Joins words as in `a, b and c`. */
 export function list(words: readonly string[]): string {
   if (words.length < 2) return words.join('')
   return `${words.slice(0, -1).join(', ')} and ${words[words.length - 1]}`
 }
 
-/** A sentence as a part of another one: without its full stop. */
+/** Removes the final full stop, so that a sentence can be embedded in another. */
 export function clause(sentence: string): string {
   return sentence.replace(/\.+$/, '')
 }
 
-/** `1 round`, `3 rounds`. */
+/** Formats an amount with its noun, such as `1 round` or `3 rounds`. */
 export function count(amount: number, word: string, several = `${word}s`): string {
   return `${amount} ${amount === 1 ? word : several}`
 }

@@ -15,7 +15,9 @@ import { elapsedMs, later } from './time.ts'
 
 type Started = Extract<Input, { kind: 'started' }>
 
-/** A new process takes over what an earlier one left: no old command counts, and what is off is owed an ON. */
+/**
+ * Resumes the work of an earlier process. Its commands are discarded, and outlets that it turned off will be turned on.
+ */
 export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrumbs }: Started): void {
   const { epoch } = metaOf(draft.state)
   draft.putMeta({ epoch: epoch + 1, ...(storeLost === undefined ? {} : { forcedDryRun: storeLost }) })
@@ -36,7 +38,7 @@ export function takeOver(draft: Draft, { breadcrumbs, storeLost, unreadBreadcrum
   draft.wakeIn(0)
 }
 
-/** The monotonic clock counts from the boot of the machine. */
+/** Records a reboot of the watchdog's machine. The monotonic clock counts from boot, which gives the boot time. */
 function noteBoot(draft: Draft): void {
   const { now } = draft
   const { lastBootId } = metaOf(draft.state)
@@ -48,8 +50,8 @@ function noteBoot(draft: Draft): void {
 }
 
 /**
- * Breadcrumbs that were too many for the start. An outlet that this process found off before it had read its breadcrumb
- * was taken for one that a person had turned off: it is ours all the same.
+ * Processes breadcrumbs that were too numerous to read at start-up. Their outlets may have been mistaken for ones
+ * turned off by hand in the meantime, which is corrected here.
  */
 export function takeBreadcrumbs(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const { startedAt, marksUnread } = roundOf(draft.state)
@@ -76,30 +78,30 @@ function describeOpen(state: State, open: readonly PowerOperation[]): string {
 }
 
 /**
- * A power operation that had sent nothing is dropped: recovery decides again from fresh evidence. Others go on where
- * they were.
+ * Resumes a power operation. One that had not switched anything is dropped, so that recovery decides again from fresh
+ * probe results.
  */
 function resumeOperation(draft: Draft, operation: PowerOperation): void {
   if (operation.barrier === 'checking') {
     draft.put('intents', operation.id, undefined)
-    // A request to cut power that is still standing after a restart was made in another situation.
+    // A request to cycle does not survive a restart, because the situation may have changed.
     if (operation.kind === 'cycle') endRequest(draft, operation.claim.id)
     return
   }
   const legs = operation.legs.map((leg): Leg => {
-    // Whatever was out may have been sent, and may still land: look before anything else.
+    // A command that was in flight may still take effect, so the outlet is read first.
     const out = leg.step === 'turning-off' || leg.command !== undefined
     const mayLand = out && leg.offCommittedAt !== undefined
     const until = later(draft.now, slowestMs(draft, leg))
     return {
       ...leg,
-      // What was on before we were gone is looked at once more before the operation is done.
+      // An outlet that was on before the restart is verified again before the operation finishes.
       step: leg.step === 'on' && (leg.offCommittedAt !== undefined || operation.kind === 'on') ? 'settling' : leg.step,
       command: undefined,
       attempts: 0,
       nextAt: undefined,
       identityOk: undefined,
-      // A timer whose arming was out may run: it matters where the outlet is to stay off.
+      // An arming command that was in flight may have started the timer, which matters if the outlet must stay off.
       ...(leg.step === 'arming' && leg.command !== undefined ? { timerArmed: 'yes' as const } : {}),
       ...(mayLand || leg.offMayLandUntil !== undefined ? { offMayLandUntil: until } : {}),
     }
@@ -108,8 +110,8 @@ function resumeOperation(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * With the state lost the numbers begin again: none that a breadcrumb bears is given to another operation, whose end
- * would remove it.
+ * Skips the IDs that breadcrumbs use. IDs restart after the state is lost, and a new operation with the same ID would
+ * remove the breadcrumb.
  */
 function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastId: number): void {
   const { nextId } = metaOf(draft.state)
@@ -121,7 +123,7 @@ function reserveIds(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[], lastI
   if (free !== nextId) draft.putMeta({ nextId: free })
 }
 
-/** Breadcrumbs whose outlets are all in good hands are forgotten; the others are honoured. */
+/** Removes the breadcrumbs that are obsolete, and turns on the outlets of the others. */
 function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void {
   const live = new Set(Object.keys(draft.state.intents))
   const served = new Set<string>()
@@ -135,7 +137,7 @@ function honourAll(draft: Draft, breadcrumbs: readonly FoundBreadcrumb[]): void 
   }
 }
 
-/** Another operation holds the outlet, or it is off by somebody's will: what the breadcrumb stands for is over. */
+/** Reports whether a breadcrumb is obsolete, because another operation has the outlet or it is off on purpose. */
 function isServed(state: State, { intent: operation, device, outlet }: FoundBreadcrumb): boolean {
   const key = outletKey({ device, outlet })
   const record = state.outlets[key]
@@ -145,7 +147,7 @@ function isServed(state: State, { intent: operation, device, outlet }: FoundBrea
   )
 }
 
-/** A breadcrumb without its operation: whatever was to come of it, it ends on. */
+/** Turns on the outlet of a breadcrumb whose operation was lost, regardless of what that operation intended. */
 function honour(draft: Draft, crumb: FoundBreadcrumb): void {
   const known = draft.state.intents[crumb.intent]
   const ref = { device: crumb.device, outlet: crumb.outlet }
@@ -175,7 +177,7 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
     step: 'turning-on',
     attempts: 0,
     offCommittedAt: crumb.offAt,
-    // A timer inside the device may run for it: left alone it would undo a later OFF on request.
+    // The device's timer may be running, and would undo a later OFF unless it is disarmed.
     timerArmed: 'yes',
     offMayLandUntil: later(draft.now, device.slowestCommandMs),
   }
@@ -202,7 +204,10 @@ function honour(draft: Draft, crumb: FoundBreadcrumb): void {
   )
 }
 
-/** Asked to stop: what has cut nothing is dropped, what is off is turned on first, unless its own timer will do it. */
+/**
+ * Prepares for shutdown. Cycles that have cut nothing are cancelled, and outlets that are off are turned on unless a
+ * device timer will do that.
+ */
 export function prepareToStop(draft: Draft): void {
   draft.putRound({ stopping: true })
   draft.report('watchdog-stopping', 'The watchdog was asked to stop.')
@@ -238,7 +243,9 @@ function timersServe(operation: PowerOperation): boolean {
   return operation.legs.every(({ timerArmed, deviceTimerAt }) => timerArmed === 'yes' && deviceTimerAt !== undefined)
 }
 
-/** Whether stopping has to wait: something we cut is not on yet, and no timer inside the device will do it. */
+/**
+ * Reports whether shutdown has to wait, because an outlet is still off in a cycle and no device timer will turn it on.
+ */
 export function owesPower(state: State): boolean {
   return Object.values(state.intents).some(
     (operation) =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { visible } from './visible.ts'
 
-describe('text for a terminal', () => {
+describe('visible', () => {
   it.each([
     ['a 7-bit command', 'x\u001b[2Jy', 'x\\u001b[2Jy'],
     ['an 8-bit command', 'x\u009b2Jy\u009d0;z\u009c', 'x\\u009b2Jy\\u009d0;z\\u009c'],
@@ -9,7 +9,7 @@ describe('text for a terminal', () => {
     ['marks that turn the direction', '\u202egnp.exe\u2066\u200f', '\\u202egnp.exe\\u2066\\u200f'],
     ['letters that nobody sees', 'a\u200bb\u{e0041}', 'a\\u200bb\\udb40\\udc41'],
     ['half a character', 'a\ud800b', 'a\\ud800b'],
-  ])('%s is written out', (_, text, shown) => {
+  ])('%s is escaped for the terminal', (_, text, shown) => {
     expect(visible(text)).toBe(shown)
   })
 
@@ -20,11 +20,11 @@ describe('text for a terminal', () => {
     'می‌خواهم',
     '👩‍👩‍👧 ok ✔️',
     'two\nlines\tand a tab',
-  ])('%s stays as it is', (text) => {
+  ])('%s is not escaped for the terminal', (text) => {
     expect(visible(text)).toBe(text)
   })
 
-  it('leaves a document of JSON one that says the same', () => {
+  it('an escaped JSON document still parses to the same value', () => {
     const value = { 'k\u009by': ['\u202e\\\u007f"\u2028', 'a\\\u009b', '\u{e0041}', '\u001b[2J'] }
     const text = visible(JSON.stringify(value, null, 2))
     expect(text).not.toMatch(/[\u0080-\u009f\u202e\u007f]/)

@@ -8,7 +8,7 @@ import { feedsOf, metaOf, modeOf, roundOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 
-/** What an action would change, and the facts about it that are not in the state. */
+/** The target of an action, with the facts about it that are not in the state. */
 export type Target = {
   readonly cluster?: string
   /** The Proxmox node on which the action runs. */
@@ -26,10 +26,10 @@ export type Target = {
 /** One entry in a cell of the table of holds. */
 export type Rule<Code extends string = string> = {
   readonly code: Code
-  /** When the rule holds, for the documentation. */
+  /** The condition under which the rule applies, as shown in the documentation. */
   readonly when: string
   readonly lasting?: boolean
-  /** Returns a sentence for people if the rule holds. */
+  /** Returns a message for the user if the rule applies. */
   readonly check: (state: State, target: Target, now: At) => string | undefined
 }
 
@@ -74,7 +74,7 @@ const REQUESTED = {
 }
 type Owner = keyof typeof REQUESTED
 
-/** A pause, a maintenance or an update that keeps `blocked` from cutting the power of the host. */
+/** Returns a rule that applies while a pause, maintenance or update keeps `blocked` from cutting the host's power. */
 export const hostRequest = <Code extends string>(
   code: Code,
   owner: Exclude<Owner, 'other'>,
@@ -94,7 +94,7 @@ export const hostRequest = <Code extends string>(
   },
 })
 
-/** A request that blocks `blocked` on any host that the target may be, or may run on. */
+/** Returns a rule that applies while a request blocks `blocked` on any host that the target may be, or may run on. */
 export const request = (code: string, owner: Exclude<Owner, 'update'>, blocked: Purpose): Rule => ({
   code,
   when: REQUESTED[owner],
@@ -113,14 +113,17 @@ function ownerOf({ purpose, goal }: PowerRequest): Owner {
   return goal === 'hands-off' && (purpose === 'operator' || purpose === 'maintenance') ? purpose : 'other'
 }
 
-/** A node without a host may be any of the unmatched hosts. */
+/** Returns the hosts that the target may involve. A node without a matched host may be any of the unmatched hosts. */
 function hostsOf(state: State, { node, host, guestHost }: Target): readonly string[] {
   const own = guestHost === undefined ? [] : [guestHost]
   if (host !== undefined || node === undefined) return [host ?? '*', ...own]
   return [node, ...own, ...Object.values(feedsOf(state).peers).flatMap(({ unmatched = {} }) => Object.keys(unmatched))]
 }
 
-/** Needs no lease, which may have expired while the watchdog was down. An operator overrides it by pausing the update. */
+/**
+ * Returns a rule that applies while the host installs packages. It does not depend on the lease, which may have expired
+ * while the watchdog was down. An operator overrides it by pausing the update.
+ */
 export const installing = (holds: 'always' | 'unless-paused'): Rule<'updating'> => ({
   code: 'updating',
   when:

@@ -46,7 +46,7 @@ const SWITCH = {
   'dry-run': [dryRun('The mode is dry-run: actions are only reported, nothing is switched.')],
 } as const
 
-/** These rows are asked before power is cut, so their codes are those of the guards. Nothing holds an ON. */
+/** These rows are checked before power is cut, so they use the guard codes. Turning an outlet on is never blocked. */
 const SWITCHING = {
   'switch-recovery': {
     what: 'Power-cycle a dead host',

@@ -54,11 +54,11 @@ test.each<[string, SharedSetting, string, State, string]>([
   ['an update leaves HA to a later disarm', 'ha-disarmed', 'update', stateOf(update(RELEASED), disarm()), 'leave'],
   ['the plan leaves noout to an update', 'noout', 'ups', stateOf(update({ noout: 'set' })), 'leave'],
   ['the plan clears noout beside an update without it', 'noout', 'ups', stateOf(update({ maintenance: true })), 'undo'],
-])('when an owner lets go of a shared setting, %s', (_, setting, self, state, expected) => {
+])('when an owner releases a shared setting, %s', (_, setting, self, state, expected) => {
   expect(letGo(ownersOf(state, 'home', setting, self)).do).toBe(expected)
 })
 
-test('a setting that no feature has set has no owner that would undo it', () => {
+test('a setting that no feature has applied has no owner that would undo it', () => {
   const state = stateOf(outage('on-battery', { ha: 'free', ceph: 'clear' }), disarm({ haAsked: false }), update({}))
   for (const setting of ['ha-disarmed', 'ha-maintenance', 'noout'] as const) {
     expect(ownersOf(state, 'home', setting).filter(({ undoes }) => undoes)).toEqual([])

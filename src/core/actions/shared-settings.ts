@@ -11,15 +11,18 @@ export type SharedSetting = 'ha-disarmed' | 'ha-maintenance' | 'noout'
 export type Owner = {
   /** `ups`, `update`, or `disarm/NODE`. */
   readonly id: string
-  /** What the setting is kept for, such as `work on pve2`. */
+  /** The reason for keeping the setting, such as `work on pve2`. */
   readonly reason: string
-  /** The setting must stay as it is. */
+  /** Whether this owner needs the setting to stay as it is. */
   readonly needs: boolean
-  /** This owner set it, or joined an owner that did, and so has to undo it. A setting without such an owner is a person's. */
+  /**
+   * Whether this owner has to undo the setting, because it set it or joined an owner that did. A setting without such
+   * an owner was made by hand.
+   */
   readonly undoes: boolean
-  /** The action that undoes it has been sent, so the setting may end at any moment. */
+  /** Whether the action that undoes the setting has been sent, so that it may end at any moment. */
   readonly isUndoing?: boolean
-  /** What HA does with its resources while it is disarmed. */
+  /** The way HA treats its resources while it is disarmed. */
   readonly mode?: 'freeze' | 'ignore'
 }
 
@@ -59,7 +62,7 @@ function disarmOwners({ disarms }: State, cluster: string): readonly Owner[] {
     }))
 }
 
-/** The plan needs its settings from the power failure until its nodes are back, even before it has set them. */
+/** The power failure plan needs its settings until its nodes are back, even before it has applied them. */
 function planOwner(state: State, cluster: string, setting: SharedSetting): Owner | undefined {
   const outage = liveOutage(state)
   if (outage === undefined || setting === 'ha-maintenance') return undefined

@@ -34,7 +34,7 @@ const noIcmp = said('icmp', 'silence')
 const noHttps = said('https', 'silence')
 const brokenHttps = said('https', 'probe-broken')
 
-describe('what one round says of a host', () => {
+describe('conclude', () => {
   test.each<[string, string, Evidence[]]>([
     ['all answer', 'up', [icmp, https]],
     ['the userland alone answers', 'up', [noIcmp, https]],
@@ -49,9 +49,11 @@ describe('what one round says of a host', () => {
     ['only the BMC was asked', 'unknown', [said('bmc', 'silence')]],
     ['nobody was asked', 'unknown', []],
     ['an answer of a probe that is not configured proves no death', 'unknown', [said('other', 'silence')]],
-  ])('%s: %s', (_what, conclusion, answers) => expect(conclude(usual, answers)).toBe(conclusion))
+  ])('a probe round with %s is classified as %s', (_what, conclusion, answers) =>
+    expect(conclude(usual, answers)).toBe(conclusion),
+  )
 
-  test('a host that is only pinged is up by its kernel', () => {
+  test('a host that is only pinged counts as up when its kernel replies', () => {
     expect(conclude(host([{ name: 'icmp', proves: 'kernel' }]), [icmp])).toBe('up')
   })
 })

@@ -1,13 +1,12 @@
 import type { Evidence } from '../state/features/evidence.ts'
 import type { HostPolicy } from '../state/policy.ts'
 
-/** What one round says of one host, before it is counted over rounds. */
+/** The result of one probe round for one host, before the failure threshold is applied. */
 export type Conclusion = 'up' | 'kernel-only' | 'silent' | 'unknown'
 
 /**
- * Weighs one host's answers of one round. Life counts for what it proves: a kernel that answers while every working
- * userland probe gets no reply is `kernel-only`. Silence counts only when every probe that could prove life was asked and
- * worked.
+ * Combines one round of probe results for a host. The result is `kernel-only` if the kernel replies but no working
+ * userland probe does. It is `silent` only if every probe that could prove the host alive ran and worked.
  */
 export function conclude(host: HostPolicy, answers: readonly Evidence[]): Conclusion {
   let kernelLife = false

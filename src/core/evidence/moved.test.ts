@@ -10,8 +10,8 @@ const moved = {
   hosts: POLICY.hosts.map((host) => (host.name === 'pve2' ? { ...host, address: '192.168.1.206' } : host)),
 }
 
-describe('hosts that a reload asks elsewhere', () => {
-  it('names those with another address or other probes, and no new ones', () => {
+describe('hosts that a reload readdresses', () => {
+  it('movedHosts returns hosts with a changed address or changed probes, but not new hosts', () => {
     const [first, ...others] = POLICY.hosts
     const fewer = { ...POLICY, hosts: [{ ...(first as (typeof POLICY.hosts)[0]), channels: [] }, ...others] }
     expect(movedHosts(POLICY, moved)).toEqual(['pve2'])
@@ -20,7 +20,7 @@ describe('hosts that a reload asks elsewhere', () => {
     expect(movedHosts(POLICY, POLICY)).toEqual([])
   })
 
-  it('are not cycled for what was not responding at the old address', () => {
+  it('a readdressed host is not power-cycled because of failures at its old address', () => {
     const dead = { ...calm(), policy: moved, hostsNow: { ...calm().hostsNow, pve2: hostNow('pve2', 'down', 3) } }
     const decision = decide(dead, { kind: 'configured', policy: moved, moved: ['pve2'] }, NOON)
     expect(decision.effects).toEqual([])

@@ -1,6 +1,8 @@
 import type { HostPolicy, Policy } from '../state/policy.ts'
 
-/** Hosts that another configuration asks elsewhere or otherwise: what was seen of them says nothing about them now. */
+/**
+ * Returns the hosts whose address or probes changed between two configurations, which invalidates their probe results.
+ */
 export function movedHosts(before: Policy, after: Policy): string[] {
   const known = new Map(before.hosts.map((host) => [host.name, host]))
   return after.hosts.filter((host) => moved(known.get(host.name), host)).map(({ name }) => name)

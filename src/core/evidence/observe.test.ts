@@ -9,7 +9,10 @@ import { EMPTY_SNAPSHOT, initialState } from '../state/initial.ts'
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 const policy = { ...POLICY, references: [{ name: 'gateway', address: '192.0.2.254', channels: ['icmp'] }] }
 
-/** What is reported about one round in which the gateway answers like this, and whether its silence would begin a cycle. */
+/**
+ * Runs one round with the given probe result for the gateway, and returns what is reported and whether a cycle is
+ * blocked.
+ */
 function roundWith(says: Evidence['says'], detail: string) {
   const now = at(1_000)
   const state = initialState(EMPTY_SNAPSHOT, policy, at(0))
@@ -29,16 +32,16 @@ function roundWith(says: Evidence['says'], detail: string) {
   return { events: decision.events.map(({ code }) => code), referencesAnswer }
 }
 
-test('references that cannot be asked are no isolation: the broken probe is named, and only it', () => {
+test('reference targets that cannot be probed report only the broken probe, not self-isolation', () => {
   const seen = roundWith('probe-broken', 'neither fping nor ping is installed')
   expect(seen).toEqual({ events: ['probe-broken'], referencesAnswer: false })
 })
 
-test('references that are not responding are an isolation', () => {
+test('the watchdog reports self-isolation when its reference targets do not respond', () => {
   expect(roundWith('silence', 'no reply in 1s')).toEqual({ events: ['self-isolated'], referencesAnswer: false })
 })
 
-test('each answer counts for its own host and no other, in any order and with any of them missing', () => {
+test('each probe result counts only for its own host, in any order and with any results missing', () => {
   const hosts = policy.hosts.map(({ name }) => name)
   const answer = fc.record({
     host: fc.constantFrom(...hosts, 'reference:gateway', 'removed'),

@@ -11,16 +11,16 @@ import type { HostNow, State } from '../state/types.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { type Conclusion, conclude } from './conclude.ts'
 
-/** Views of the cluster are some seconds behind. */
+/** The time by which a view of the cluster may lag. */
 const VIEW_LAG_MS = 30_000
 const CONTRADICTED_MS = 900_000
 
-/** Evidence about a reference target carries this before its name. */
+/** The prefix of a reference target's name in probe results. */
 export const REFERENCE = 'reference:'
 
 /**
- * Whether the process stood still since its last tick: a monotonic gap, or a wall clock that ran on while the monotonic
- * one did not (a suspend). What was seen before such a gap says nothing about now.
+ * Discards all probe results if the process was stalled since its last tick. A stall shows as a gap in the monotonic
+ * clock or, after a suspend, as a wall clock that advanced further than the monotonic one.
  */
 export function voidAfterGap(draft: Draft): void {
   const round = roundOf(draft.state)
@@ -42,11 +42,12 @@ export function voidAfterGap(draft: Draft): void {
     })
     return
   }
-  // Now and then is enough to notice a gap of two intervals, and spares a change in most decisions.
+  // Updating the tick occasionally is enough to detect a gap of two intervals, and saves a state change in most
+  // decisions.
   if (monoGap > limit / 40 || wallGap > limit / 40) draft.put('roundNow', 'now', { ...round, lastTickAt: draft.now })
 }
 
-/** Answers that still say something about now: not too old, and not from before the process stood still. */
+/** Returns the probe results that are recent and were not sent before a stall of the process. */
 export function freshOf(draft: Draft, evidence: readonly Evidence[]): readonly Evidence[] {
   const { graceFrom } = roundOf(draft.state)
   const oldestMs = Math.max(graceFrom.monoMs, draft.now.monoMs - 2 * draft.state.policy.intervalMs)
@@ -54,15 +55,18 @@ export function freshOf(draft: Draft, evidence: readonly Evidence[]): readonly E
   return evidence.every(isFresh) ? evidence : evidence.filter(isFresh)
 }
 
-/** Takes in one round: who lives, who is not responding, and whether the watchdog has a network at all. */
+/** Records one probe round: which hosts respond, and whether the watchdog's own network works. */
 export function observeRound(draft: Draft, number: number, byHost: AnswersByHost): void {
-  // The cause before what follows from it.
+  // Broken probes are reported first, so that the cause precedes its consequences.
   observeBroken(draft, byHost)
   observeReferences(draft, number, byHost)
   for (const host of draft.state.policy.hosts) observeHost(draft, host, byHost.get(host.name) ?? [])
 }
 
-/** Takes in answers outside the rounds. They can prove life at once; silence waits for the rounds to count it. */
+/**
+ * Records probe results from outside the regular rounds. A reply counts at once, but failures are only counted in
+ * rounds.
+ */
 export function observeProbed(draft: Draft, byHost: AnswersByHost): void {
   for (const [name, answers] of byHost) {
     const host = policyIndex(draft.state.policy).host(name)
@@ -119,7 +123,7 @@ function observeHost(draft: Draft, host: HostPolicy, answers: readonly Evidence[
   reportHost(draft, host, before, after, answers)
 }
 
-/** Not responding to probes, but its peers have just seen it: one side is wrong. */
+/** Reports whether a host fails its probes although its peers have just seen it as a member. */
 function contradicted(draft: Draft, { name, cluster }: HostPolicy, noReply: boolean): boolean {
   if (!noReply) return false
   const view = feedsOf(draft.state).peers[cluster]
@@ -128,7 +132,7 @@ function contradicted(draft: Draft, { name, cluster }: HostPolicy, noReply: bool
   return elapsedMs(view.at, draft.now) <= 2 * draft.state.policy.intervalMs + VIEW_LAG_MS
 }
 
-/** For so long no death goes unnoticed by corosync: its kernel lives, whatever answers us or does not. */
+/** Corosync would have noticed a dead node after this long, so the kernel is alive regardless of the probe results. */
 function longContradicted(draft: Draft, since: At | undefined): boolean {
   return since !== undefined && elapsedMs(since, draft.now) >= CONTRADICTED_MS
 }
@@ -140,7 +144,10 @@ function verdictOf(before: Verdict, conclusion: Conclusion, dead: boolean, wedge
   return wedged ? 'wedged' : before
 }
 
-/** When the newest answered probe was sent. Sent, not received: a late answer does not prove late life. */
+/**
+ * Returns when the latest answered probe was sent. The send time is used because a delayed reply does not prove that
+ * the host was alive later.
+ */
 function lifeOf(answers: readonly Evidence[], before: HostNow): Pick<HostNow, 'lastLifeAt' | 'lastUserlandLifeAt'> {
   let { lastLifeAt, lastUserlandLifeAt } = before
   for (const { says, proves, sentAt } of answers) {
@@ -196,7 +203,7 @@ function reportHost(
   }
 }
 
-/** Why nobody should be alarmed that a host is not responding. */
+/** Returns the reason why a host is expected not to respond, if there is one. */
 function expectedSilence(draft: Draft, host: HostPolicy): string | undefined {
   if (offOnPurpose(draft.state, host)) return 'its outlet is off, as requested'
   if (operationOn(draft.state, host.name) !== undefined) return 'it is being switched'
@@ -210,9 +217,9 @@ export function describe(answers: readonly Evidence[]): string {
 }
 
 /**
- * Where no reference is configured, any other target's life serves as one; with nothing to go by the answer is unknown.
- * With all hosts but one known to be off no other can answer, and the default gateway stands in. With more of them it does
- * not: what lies between it and them may have failed, and they would seem dead.
+ * Determines whether the watchdog's network works. If no reference target is configured, a reply from any host counts,
+ * and without data the result is unknown. If all hosts but one are known to be off, the default gateway serves as the
+ * reference. It does not with more hosts, because the network between the gateway and those hosts may have failed.
  */
 function observeReferences(draft: Draft, number: number, byHost: AnswersByHost): void {
   const round = roundOf(draft.state)
@@ -223,7 +230,7 @@ function observeReferences(draft: Draft, number: number, byHost: AnswersByHost):
   const answered = asked.some((answers) => answers.some(({ says }) => says === 'life'))
   const couldAsk = asked.some((answers) => answers.some(({ says }) => says !== 'probe-broken'))
   const referencesAnswer = asked.length === 0 || (!configured && asked.length === 1 && !answered) ? undefined : answered
-  // Where none could be asked, that the probe is broken is all that there is to say; no cycle begins then either.
+  // If no target could be probed, only the broken probe is reported. Power cycles are still blocked.
   const beganNow = couldAsk ? draft.now : undefined
   const isolatedSince = referencesAnswer === false ? (round.isolatedSince ?? beganNow) : undefined
   if (isolatedSince !== undefined && round.isolatedSince === undefined) {
@@ -246,8 +253,8 @@ function mayBeOn(state: State): readonly HostPolicy[] {
 }
 
 /**
- * A probe kind that cannot work is reported once, however many hosts it concerns. A name that nobody knows is no fault
- * of it.
+ * Reports each broken probe type once, however many hosts it affects. A host name that does not resolve is not a fault
+ * of the probe.
  */
 function observeBroken(draft: Draft, byHost: AnswersByHost): void {
   const before = roundOf(draft.state).brokenChannels

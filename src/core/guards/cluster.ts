@@ -9,19 +9,19 @@ import type { Elsewhere, PeersView } from '../state/types.ts'
 import { elapsedMs } from '../time.ts'
 import { type Guard, RECOVERY, type Situation } from './guard.ts'
 
-/** A view of the cluster older than this says nothing about now. */
+/** The maximum age of a usable view of the cluster. */
 export const VIEW_FRESH_MS = 60_000
 
 /**
- * What a cut would disturb in a cluster. The power failure plan switches only what it has verified off, and its
- * nodes come back to a cluster that is torn because they are away.
+ * The purposes whose power cuts can disturb a running cluster. The power failure plan is excluded: it only switches
+ * hosts that are verified off, and the cluster is degraded precisely because they are down.
  */
 const OF_LIVING: readonly Purpose[] = ['recovery', 'update']
 
-/** Guards about what the cluster's own members say. They rest where Proxmox is not configured. */
+/** Guards based on what the cluster's members report. They do not apply if Proxmox is not configured. */
 export const clusterGuards: readonly Guard[] = [
   { code: 'peers-unknown', purposes: ['recovery', 'update'], check: peersUnknown },
-  // The power failure plan needs no view of the cluster, but `peers-see-it` could never hold for an unmatched host.
+  // The power failure plan needs no view of the cluster, but `peers-see-it` could never protect an unmatched host.
   { code: 'peers-unknown', purposes: ['ups'], check: ({ state, host }) => whyUnmatched(state, host.name) },
   { code: 'peers-see-it', purposes: ['recovery', 'update', 'ups'], check: whenHeard(peersSeeIt) },
   { code: 'split-brain-risk', purposes: OF_LIVING, check: whenHeard((view) => view.viewsDisagree) },
@@ -36,7 +36,7 @@ export const clusterGuards: readonly Guard[] = [
     code: 'quorum-cost',
     purposes: OF_LIVING,
     check: whenQuorate((view, { host }) =>
-      // A node that no other sees has no vote among them to lose.
+      // A node that no peer sees already contributes no vote, so cutting its power cannot cost quorum.
       view.costsQuorum.includes(host.name) && view.words?.[host.name]?.seenBy.length !== 0
         ? `${host.name} may still vote, and without it the rest would lose quorum.`
         : undefined,
@@ -73,8 +73,8 @@ export const clusterGuards: readonly Guard[] = [
 type Ask = (view: PeersView, situation: Situation) => string | undefined
 
 /**
- * What can be said of a host by its cluster. `alone`: it has no other nodes, so that nobody could say more than it said
- * itself. `unheard`: others may know better and cannot be heard, or cannot be believed.
+ * The source of information about a host in its cluster. `alone` means that it is the only node, so only its own
+ * reports exist. `unheard` means that it has peers, but their view is missing or unreliable.
  */
 type Hearing =
   | { readonly from: 'nobody' }
@@ -94,7 +94,7 @@ function hear(situation: Situation): Hearing {
     if (isAlone(situation)) return { from: 'alone', view }
     return { from: 'unheard', sentence: 'Proxmox is configured, but no node has reported its view yet.' }
   }
-  // A machine that is not a node of the cluster has no peers in it.
+  // A machine that is not a node of the cluster has no peers.
   if (!view.nodes.includes(host.name)) return { from: 'nobody' }
   if (view.size === 1) return { from: 'alone', view }
   const word = view.words?.[host.name] ?? { at: view.at, quorate: view.quorate, seenBy: [] }
@@ -111,14 +111,17 @@ function hear(situation: Situation): Hearing {
   return { from: 'unheard', sentence }
 }
 
-/** Nobody has ever reported other nodes, neither now nor to an earlier process, and the configuration knows none. */
+/**
+ * Reports whether the host is a single node: no other node was ever reported, even before a restart, and none is
+ * configured.
+ */
 function isAlone({ state, host: { cluster } }: Situation): boolean {
   const size = metaOf(state).clusterSizes?.[cluster]
   if (size !== undefined) return size === 1
   return policyIndex(state.policy).clusters.get(cluster)?.length === 1 && feedsOf(state).peersAsked?.[cluster] === 1
 }
 
-/** Those that together could have quorum although nobody who answers sees them; undefined where they cannot. */
+/** Lists the unseen nodes that could form a quorum of their own. Returns undefined if they lack the votes. */
 function quorumElsewhere({ state, host }: Situation, elsewhere: Elsewhere): string | undefined {
   const { neededVotes, hosts, awayBefore, others } = elsewhere
   const isKnownOff = knownOffIn(state)
@@ -143,8 +146,8 @@ function peersSeeIt({ words, members }: PeersView, { host }: Situation): string 
 }
 
 /**
- * A dead host may hang from a storage that is gone. One that was gone only after the host had stopped responding went
- * with it: it is served by the host, or by disks in it, and nothing but its return brings that back.
+ * A host may hang because a storage is down, which blocks its recovery. But a storage that failed only after the host
+ * stopped responding is probably served by that host, and returns only when the host does.
  */
 function storageHold({ storageTrouble, storageTroubleSince }: PeersView, { hostNow }: Situation): string | undefined {
   const life = hostNow?.lastLifeAt
@@ -156,7 +159,7 @@ function storageHold({ storageTrouble, storageTroubleSince }: PeersView, { hostN
   return wentWithIt ? undefined : storageTrouble
 }
 
-/** Asks where other nodes are heard; whether they are is the matter of `peers-unknown`. */
+/** Runs the check only if a view from the peers is available. `peers-unknown` covers the other case. */
 function whenHeard(ask: Ask): Guard['check'] {
   return (situation) => {
     const hearing = hear(situation)
@@ -164,7 +167,9 @@ function whenHeard(ask: Ask): Guard['check'] {
   }
 }
 
-/** About what only nodes with quorum do: without it HA moves nothing, and nothing is lost by another node. */
+/**
+ * Runs the check only if the peers have quorum. Without quorum, HA moves nothing and losing another node costs nothing.
+ */
 function whenQuorate(ask: Ask): Guard['check'] {
   return (situation) => {
     const hearing = hear(situation)
@@ -172,7 +177,7 @@ function whenQuorate(ask: Ask): Guard['check'] {
   }
 }
 
-/** About what the host said itself before it stopped responding: of one that is alone that counts, too. */
+/** Runs a check on what the host reported before it stopped responding. This also applies to a single node. */
 function whenKnown(ask: Ask): Guard['check'] {
   return (situation) => {
     const hearing = hear(situation)

@@ -41,7 +41,7 @@ const ROWS: Readonly<Record<Purpose, SwitchPurpose>> = {
 const isPaired = (state: State) => state.roundNow.now?.pair !== undefined
 const guardsIn = (state: State) => (isPaired(state) ? PAIR_GUARDS : ALL_GUARDS)
 
-/** The guards and holds that refuse to begin cutting the power of `host` for `purpose`; none where it may begin. */
+/** Returns the guards and holds that block cutting the power of `host` for `purpose`. An empty list allows the cut. */
 export function refusalsFor(
   state: State,
   host: HostPolicy,
@@ -64,7 +64,7 @@ function holdsIn(situation: Situation, skipped?: GuardCode): Hold<GuardCode>[] {
   return holds.concat(holdsOn(state, ROWS[purpose], { host: host.name }, now))
 }
 
-/** Every guard's word, also of those that do not hold: for explaining. */
+/** Returns the result of every guard, including those that pass, for `explain`. */
 export function wordOfEveryGuard(
   state: State,
   host: HostPolicy,

@@ -4,7 +4,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { HostNow, HostRecord, State } from '../state/types.ts'
 import type { At } from '../time.ts'
 
-/** Everything a guard may look at: one host, the whole state, and now. */
+/** The input of a guard: one host, the whole state and the current time. */
 export type Situation = {
   readonly state: State
   readonly now: At
@@ -13,15 +13,15 @@ export type Situation = {
   readonly record: HostRecord
   readonly purpose: Purpose
   readonly unresponsive: UnresponsiveHosts
-  /** Whether anything else than a storm holds another host back. */
+  /** Reports whether a guard other than `storm` blocks the given host. */
   readonly isHeldAnyway: (host: HostPolicy) => boolean
-  /** The operation that asks again before its OFF; it does not stand in its own way. */
+  /** The power operation that is rechecking the guards before its OFF. It must not block itself. */
   readonly self?: PowerOperation
 }
 
 /**
- * One reason not to begin cutting power. `check` answers a sentence where it holds. `purposes` are those it refuses;
- * an operator sees more than we do and is only held by what would break a promise.
+ * One reason not to cut power. `check` returns a message if the guard blocks, and `purposes` lists what it applies to.
+ * An operator knows more than the watchdog, so only the guards that protect a safety guarantee apply to operators.
  */
 export type Guard = {
   readonly code: GuardCode
@@ -31,7 +31,7 @@ export type Guard = {
 export const RECOVERY: readonly Purpose[] = ['recovery']
 export const EVERYONE: readonly Purpose[] = ['operator', 'ups', 'maintenance', 'update', 'recovery']
 
-/** The unresponsive hosts of each cluster, counted once for all that ask: with every host dead, each asks about all. */
+/** Returns the unresponsive hosts of a cluster. The result is cached, because the guards of every dead host need it. */
 export type UnresponsiveHosts = (cluster: string) => Unresponsive
 
 export type Unresponsive = { readonly names: readonly string[]; readonly limit: number }

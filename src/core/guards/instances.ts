@@ -7,7 +7,7 @@ import { elapsedMs, reached } from '../time.ts'
 import type { Guard, Situation } from './guard.ts'
 import { EVERYONE } from './guard.ts'
 
-/** Guards about the other instances. They are asked only where `pair` is configured. */
+/** Guards that depend on the other instances. They apply only if `pair` is configured. */
 export const instanceGuards: readonly Guard[] = [
   { code: 'former-leader', purposes: EVERYONE, check: formerLeader },
   { code: 'seen-elsewhere', purposes: AUTOMATIC, check: seenElsewhere },
@@ -19,7 +19,7 @@ function formerLeader({ state, host, self, now }: Situation): string | undefined
   for (const key of allOutlets(host).map(outletKey)) {
     const debt = inheritedDebts[key]
     if (debt === undefined) continue
-    // An outlet that reads on may have been off and on again since.
+    // An outlet that reads as on may have been turned off and on again in the meantime.
     if (self?.id === debt.operation && self.kind === 'cycle') {
       return `The former leader may already have cycled outlet ${key}: its OFF is not repeated.`
     }
@@ -33,7 +33,7 @@ function seenElsewhere({ state, host, purpose }: Situation): string | undefined 
   const lives = (seen: Sighting | undefined) => {
     // The power failure plan has just shut the host down itself, and verdicts lag by some rounds.
     if (purpose === 'ups') return seen?.answerMs !== undefined
-    // A reboot that hangs may leave the kernel answering.
+    // The kernel of a host that hangs during a reboot may still reply.
     if (purpose === 'update') return seen?.verdict === 'up'
     return seen?.verdict === 'up' || (seen?.verdict === 'wedged' && host.onWedged !== 'cycle')
   }
@@ -43,7 +43,7 @@ function seenElsewhere({ state, host, purpose }: Situation): string | undefined 
   return names.length === 0 ? undefined : `${host.name} is still alive as seen from ${list(names)}.`
 }
 
-/** How many other instances have a fresh verdict on a host. */
+/** Returns the number of other instances that have a fresh verdict on a host. */
 export function witnessesOf({ vantages }: PairNow, host: string): number {
   return Object.values(vantages).filter((hosts) => hosts[host] !== undefined).length
 }

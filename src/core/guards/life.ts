@@ -5,7 +5,7 @@ import { sinceMs, sinceStartMs } from '../state/since.ts'
 import { type At, elapsedMs, reached } from '../time.ts'
 import { type Guard, RECOVERY, type Situation } from './guard.ts'
 
-/** Guards about what was seen of the host itself, and whether the watchdog has a network at all. */
+/** Guards based on the host's probe results and on the state of the watchdog's own network. */
 export const lifeGuards: readonly Guard[] = [
   { code: 'host-alive', purposes: ['recovery', 'ups'], check: hostAlive },
   { code: 'evidence-missing', purposes: ['recovery', 'update'], check: evidenceMissing },
@@ -35,7 +35,9 @@ function hasUserland(host: Situation['host']): boolean {
   return host.channels.some(({ proves }) => proves === 'userland')
 }
 
-/** Silence must be fresh, from every probe that could prove life, and counted up to the threshold. */
+/**
+ * Blocks unless every probe that could prove the host alive has a fresh result, and the failure threshold is reached.
+ */
 function evidenceMissing({ state, now, host, hostNow }: Situation): string | undefined {
   const { intervalMs, failureThreshold } = state.policy
   for (const { name, proves } of host.channels) {
@@ -78,7 +80,8 @@ function bootGrace({ state, now, host, record }: Situation): string | undefined 
   const until = record.bootGraceUntil
   if (until === undefined) return undefined
   if (reached(until, now)) return undefined
-  // From another boot and a clock that was set back: the grace may not outlast the one counted from our own start.
+  // A deadline from an earlier boot is unreliable if the clock was set back, so the grace is counted from the start of
+  // this process.
   const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
   if (leftMs <= 0) return undefined
   return `${host.name} was switched on a short while ago; ${spell(leftMs)} of its boot grace are left.`
@@ -95,7 +98,10 @@ function bootsAfterBlackout({ state, now, host, hostNow }: Situation): string | 
   return undefined
 }
 
-/** A wedged host has its address. One that goes down during its own power cycle has not merely lost it. */
+/**
+ * Gives the node's network rescue time to restore its address. This does not apply to a wedged host, which still has
+ * its address, or during the host's own power cycle.
+ */
 function networkRescue({ now, host, hostNow, self }: Situation): string | undefined {
   if (host.rescueWaitMs === undefined || hostNow?.verdict !== 'down' || self !== undefined) return undefined
   const leftMs = host.rescueWaitMs - elapsedMs(hostNow.verdictSince, now)

@@ -2,13 +2,15 @@ import { spell } from '../phrase.ts'
 import { sinceMs } from '../state/since.ts'
 import type { Guard, Situation } from './guard.ts'
 
-/** For so long a person's order may cut power. */
+/** The time for which an operator's request to cut power stays valid. */
 const ORDER_FRESH_MS = 120_000
 
-/** Guards about what people have asked for. Pauses and maintenance are in the table of holds. */
+/** Guards on operator requests. Pauses and maintenance are in the table of holds. */
 export const orderGuards: readonly Guard[] = [{ code: 'order-stale', purposes: ['operator'], check: orderStale }]
 
-/** A person knows how things are when the order is given, not when a device answers at last or a process is back. */
+/**
+ * Blocks old requests, because the situation may have changed while a device was unreachable or the watchdog was down.
+ */
 function orderStale({ state, self, now }: Situation): string | undefined {
   if (self === undefined) return undefined
   const madeAt = state.claims[self.claim.id]?.madeAt ?? self.createdAt

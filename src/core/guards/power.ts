@@ -19,7 +19,7 @@ import { EVERYONE, RECOVERY } from './guard.ts'
 export const STUCK_AFTER_MS = 900_000
 const DAY_MS = 86_400_000
 
-/** Guards about outlets and devices, budgets, and what switches already. */
+/** Guards on outlets, power devices, cycle limits and running power operations. */
 export const powerGuards: readonly Guard[] = [
   { code: 'unmapped', purposes: EVERYONE, check: unmapped },
   { code: 'protected-outlet', purposes: EVERYONE, check: protectedOutlet },
@@ -40,7 +40,7 @@ export const powerGuards: readonly Guard[] = [
   { code: 'boot-grace', purposes: ['ups'], check: mayBoot },
 ]
 
-/** It was verified off and draws power again: something has started it. */
+/** Blocks if a host that was verified off draws power again, which means that it is already booting. */
 function mayBoot({ state, host }: Situation): string | undefined {
   if (liveOutage(state)?.hosts[host.name]?.offAt === undefined || state.policy.standbyWatts === 0) return undefined
   const watts = (host.levels[0] ?? []).map(
@@ -66,7 +66,7 @@ function protectedOutlet({ state, host, self }: Situation): string | undefined {
 }
 
 function runsHere({ state, host, purpose }: Situation): string | undefined {
-  // Automatic cycles of an unmatched host are held by `peers-unknown`, which does not apply to an operator.
+  // `peers-unknown` blocks automatic cycles of an unmatched host, but it does not apply to an operator.
   for (const { unmatched, ownNodeWithoutHost: node } of purpose === 'operator'
     ? Object.values(feedsOf(state).peers)
     : []) {
@@ -96,7 +96,10 @@ function unreachable({ state, host, self }: Situation): string | undefined {
   return `No power device of ${host.name} can be used (${reasons.join('; ')}).`
 }
 
-/** One host at a time, and a pause between two. To start what the power plan has shut down cuts nobody: it waits less. */
+/**
+ * Allows one power operation at a time, with a pause in between. Starting a host after a power failure interrupts
+ * nothing, so it waits less.
+ */
 function cycleInFlight({ state, now, host, self, purpose }: Situation): string | undefined {
   const isStart = purpose === 'ups' && liveOutage(state)?.hosts[host.name]?.offAt !== undefined
   for (const operation of operationsIn(state.intents)) {
@@ -114,8 +117,8 @@ function cycleInFlight({ state, now, host, self, purpose }: Situation): string |
 }
 
 /**
- * Whether a power operation that only has to see its outlets on keeps nobody waiting who is off and is to be started by
- * another outlet: of another device, or of the same one once it has taken the ON.
+ * Reports whether another host may be started while this operation turns its outlets on. That is allowed on a different
+ * device, or on the same device once it has accepted the ON.
  */
 export function letsOthersStart(
   { barrier, aborted, legs }: PowerOperation,
@@ -126,7 +129,10 @@ export function letsOthersStart(
   return own.every(({ step }) => step === 'settling' || step === 'on')
 }
 
-/** Cutting nothing more, and not soon done: an ON that fails, or a timer that cannot be disarmed under an OFF. */
+/**
+ * Reports whether an operation has finished cutting power but may linger: its ON keeps failing, or it is an OFF that
+ * still has to disarm a device timer.
+ */
 function isSettled({ barrier, kind }: PowerOperation): boolean {
   return barrier === 'stuck' || (kind === 'off' && barrier === 'holding')
 }
@@ -139,7 +145,10 @@ function mappingSuspect({ record }: Situation): string | undefined {
   return record.mappingSuspect?.sentence
 }
 
-/** Holds where no level is left that could take over; a power operation is asked about its own. */
+/**
+ * Blocks if every usable level of power devices has a doubtful outlet. For a running operation, only its own level is
+ * checked.
+ */
 function doubted({ state, host, purpose, self }: Situation, code: OutletDoubt['code']): string | undefined {
   const answering = answeringLevels(state, host, 0)
   const levels = self !== undefined ? [self.level] : answering.length > 0 ? answering : [...host.levels.keys()]
@@ -162,7 +171,9 @@ function switchedOff({ state, host }: Situation): string | undefined {
   return undefined
 }
 
-/** A machine that was shut down draws a little for its standby; one that hangs draws what it always does. */
+/**
+ * Blocks if the host draws only standby power, which means that it was shut down. A hung host draws its usual power.
+ */
 function drawsStandby({ state, host }: Situation): string | undefined {
   const limit = state.policy.standbyWatts
   const legs = host.levels[0] ?? []
@@ -181,9 +192,9 @@ export function cyclesInADay(state: State, record: HostRecord, now: At): number 
   return record.cycleTimes.filter((at) => sinceMs(state, at, now) < DAY_MS).length
 }
 
-/** The budget of this outage, the rolling day, and the lockout that outlasts both. */
+/** Enforces the cycle limits per outage and per 24 hours, and the lockout, which outlasts both. */
 function cycleLimit({ state, now, record, self }: Situation): string | undefined {
-  // Once it has begun, a cycle is counted already.
+  // A cycle that has begun is already counted.
   if (self !== undefined && self.barrier !== 'checking') return undefined
   if (record.lockout !== undefined) return record.lockout.sentence
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy

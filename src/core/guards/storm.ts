@@ -14,9 +14,9 @@ import { type Guard, RECOVERY, type Situation } from './guard.ts'
 export const stormGuards: readonly Guard[] = [{ code: 'storm', purposes: RECOVERY, check: storm }]
 
 /**
- * Hosts of a cluster that are not known to live: down, wedged, unknown, or without a reply in the last round. Those
- * whose silence is explained do not count: off, shut down, in somebody's hands, or given up long ago. A host that has
- * just stopped responding does: a storm rarely starts in one round.
+ * Returns the hosts of a cluster that are down, wedged, unknown, or missed the last round. Hosts that are off, shut
+ * down, taken over by a request or locked out are excluded. A single missed round counts, because hosts in a storm
+ * rarely fail in the same round.
  */
 export function notAlive(state: State, cluster: string): string[] {
   const names: string[] = []
@@ -30,13 +30,13 @@ export function notAlive(state: State, cluster: string): string[] {
     if (seemsMistyped(now)) mistyped.push(host.name)
     names.push(host.name)
   }
-  // One is a slip of the pen. With more of them the name service may have lost them, as in a storm.
+  // One unresolvable name is probably a typo. Several suggest a DNS failure, which counts as a storm.
   return mistyped.length === 1 ? names.filter((name) => name !== mistyped[0]) : names
 }
 
 export const isAlive = (now: HostNow | undefined) => now?.verdict === 'up' && now.failures === 0
 
-/** Its address is a name that nobody knows, and it was never heard since we began to look. */
+/** Reports whether the host's name does not resolve and the host has never replied since the watchdog started. */
 function seemsMistyped(now: HostNow | undefined): boolean {
   if (now === undefined || now.lastLifeAt !== undefined) return false
   return Object.values(now.latest).some(({ noSuchName }) => noSuchName === true)
@@ -52,7 +52,7 @@ export function unresponsiveHosts(state: State): UnresponsiveHosts {
   }
 }
 
-/** How many hosts of a cluster may be down at once before it is a storm. */
+/** Returns how many hosts of a cluster may be down at once without counting as a storm. */
 export function stormLimit(state: State, cluster: string): number {
   const count = policyIndex(state.policy).clusters.get(cluster)?.length ?? 0
   return Math.max(1, Math.floor((count - 1) / 2))
@@ -63,7 +63,7 @@ function storm(situation: Situation): string | undefined {
   return counted.names.length <= counted.limit || isCanary(situation) ? undefined : refusalOf(counted).sentence
 }
 
-/** One sentence for all dead hosts of a cluster. */
+/** The message is built once and shared by all dead hosts of a cluster. */
 const refusalOf = memoized((counted: Unresponsive) => ({
   sentence: `${tooMany(counted)}: a shared cause, such as the network, is likely.`,
 }))
@@ -72,17 +72,17 @@ function tooMany({ names, limit }: Unresponsive): string {
   return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}`
 }
 
-/** After a long storm with good references and mains one dead host is tried, alone. */
+/** After a long storm with healthy reference targets and mains power, a single dead host is power-cycled as a test. */
 function isCanary(situation: Situation): boolean {
   const round = roundOf(situation.state)
   if (round.stormCanary !== undefined) return round.stormCanary.host === situation.host.name
   return canaryDue(situation) === situation.host.name
 }
 
-/** By those who counted the unresponsive hosts for one decision: each of many dead hosts asks. */
+/** Caches the canary of each cluster for one decision, because the guards of every dead host need it. */
 const found = new WeakMap<UnresponsiveHosts, Map<string, string | undefined>>()
 
-/** The host that a storm would let through now, if it is time: the first dead one that nothing else holds. */
+/** Returns the host to power-cycle as a test, if one is due: the first dead host that no other guard blocks. */
 function canaryDue({ state, now, host: { cluster }, unresponsive, isHeldAnyway }: Situation): string | undefined {
   const round = roundOf(state)
   const since = round.storms[cluster]

@@ -4,13 +4,14 @@ import type { InsideFacts } from './inside.ts'
 import { insideRefusal, isDisarmedByPerson, needsHa, refusal } from './refuse.ts'
 import type { MuxAct, Sight, Step } from './types.ts'
 
-/** Nothing is done on a node by an older look. */
+/** The maximum age of a node inspection that an action may be based on. */
 export const LOOK_LIMIT_MS = 15_000
 const PATIENCE_MS = 1_800_000
 
 /**
- * With HA out of the way: mask watchdog-mux, then stop it, unload softdog, and see that the device is closed and gone.
- * Only after a fresh look that shows no client and a device that can be stopped.
+ * Returns the next step of a permanent disarm, once HA has released the watchdog: mask watchdog-mux, stop it, unload
+ * softdog, and verify that the device is closed. It acts only if a fresh inspection shows no clients and a device that
+ * can be stopped.
  */
 export function stepForGood(row: DisarmRow, sight: Sight): Step {
   const { inside, now } = sight
@@ -29,7 +30,7 @@ export function stepForGood(row: DisarmRow, sight: Sight): Step {
 function stopIt(row: DisarmRow, sight: Sight, facts: InsideFacts): Step {
   const { node } = row
   const no = insideRefusal(node, facts) ?? refusal(row, sight)
-  // What passes by itself is waited for: nothing was done on the node yet that would not bear it.
+  // Temporary conditions are waited out, which is safe because of how little has been changed on the node so far.
   if (no !== undefined) {
     const passes = no.code === 'not-trusted' || no.code === 'ha-transition' || no.code === 'node-away'
     return passes ? { do: 'wait', sentence: no.sentence } : { do: 'turn-back', ...no }

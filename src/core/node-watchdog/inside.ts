@@ -1,31 +1,33 @@
-/** What a node looks like from inside: read by a script that opens no watchdog device. */
+/** The watchdog state of a node, read by a script on the node that opens no watchdog device. */
 export type InsideFacts = {
-  /** Asked as root: without that holders are not seen. */
+  /** Whether the script ran as root, which is required to see the processes that hold the device. */
   readonly root: boolean
-  /** /run/watchdog-mux.active: it is there while clients of watchdog-mux are connected. */
+  /** Whether /run/watchdog-mux.active exists, which is the case while watchdog-mux has clients. */
   readonly marker: boolean
-  /** /dev/watchdog or /dev/watchdogN is there. Not opened to learn it. */
+  /** Whether /dev/watchdog or /dev/watchdogN exists. The device is not opened. */
   readonly deviceNode: boolean
   /** Processes that hold a watchdog device open. */
   readonly holders: readonly Holder[]
   readonly devices: readonly WatchdogDevice[]
-  /** Kernel modules of watchdogs that are loaded, with the parameters that matter. */
+  /** The loaded watchdog kernel modules and their relevant parameters. */
   readonly modules: readonly WatchdogModule[]
   readonly units: Readonly<Partial<Record<WatchdogUnit, UnitState>>>
-  /** WATCHDOG_MODULE of /etc/default/pve-ha-manager. */
+  /** The value of WATCHDOG_MODULE in /etc/default/pve-ha-manager. */
   readonly configuredModule?: string
   readonly haManagerVersion?: string
 }
 
 export type Holder = { readonly device: string; readonly pid: number; readonly command: string }
 
-/** Of /sys/class/watchdog; what is not reported is missing. ipmi_watchdog is not there at all. */
+/**
+ * An entry of /sys/class/watchdog. Fields that the driver does not report are omitted, and ipmi_watchdog has no entry.
+ */
 export type WatchdogDevice = {
   readonly name: string
   readonly identity?: string
   readonly timeoutS?: number
   readonly state?: string
-  /** Once open it cannot be stopped: whoever holds it may only feed it for ever. */
+  /** Whether the device cannot be stopped once it has been opened. */
   readonly nowayout?: boolean
 }
 export type WatchdogModule = { readonly name: string; readonly parameters: Readonly<Record<string, string>> }
@@ -37,7 +39,7 @@ export type UnitState = { readonly enabled: string; readonly active: string; rea
 export const INSIDE_HEAD = 'proxmox-watchdog inside 1'
 export const INSIDE_END = 'end'
 
-/** The script's words; undefined where they are cut off or are those of something else. */
+/** Parses the output of the inspection script. Returns undefined if it is truncated or comes from another program. */
 export function parseInside(text: string): InsideFacts | undefined {
   const lines = text.split('\n').map((line) => line.trimEnd())
   const start = lines.indexOf(INSIDE_HEAD)
@@ -108,7 +110,7 @@ function maybe<K extends string, T>(key: K, value: T | undefined): { readonly [k
   return (value === undefined || value === '' ? {} : { [key]: value }) as { readonly [key in K]?: T }
 }
 
-/** As systemd, watchdog-mux is called by the kernel, cut to 15 characters. */
+/** Reports whether the holder is watchdog-mux, by the kernel's process name, which is truncated to 15 characters. */
 export function isMux({ command }: Holder): boolean {
   return command === 'watchdog-mux'
 }

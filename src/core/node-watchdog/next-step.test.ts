@@ -125,7 +125,7 @@ describe('the next step', () => {
     expect(expected.includes(' ') ? step : step.split(' ')[0]).toBe(expected)
   })
 
-  it('says how it is done where the API cannot', () => {
+  it('the refusal lists the manual commands if HA cannot be disarmed through the API', () => {
     const no = refusal(row(), sight({ armed: 'unknown', services: ['vm:100', 'ct:101'] }))
     expect(no?.sentence).toContain('ha-manager set vm:100 --state ignored; ha-manager set ct:101 --state ignored')
   })
@@ -193,7 +193,7 @@ const anyRow = fc
   })
   .map((more) => row(more as Partial<DisarmRow>))
 
-/** Where the mux is about to be stopped, but for a few things that are otherwise. */
+/** The state in which watchdog-mux is about to be stopped. Each case changes a few fields. */
 const READY = {
   row: good({ haAsked: true, muxTouched: true }),
   sight: sight({ ...released, ...looked(inside({ units: masked(77) })) }),
@@ -218,8 +218,8 @@ const nearly = fc
 
 const RUNS = { numRuns: 3_000 }
 
-describe('whatever was seen', () => {
-  it('the mux is never stopped while clients are connected, HA holds on, or the device could not be stopped', () => {
+describe('for any observation', () => {
+  it('watchdog-mux is never stopped while it has clients, HA holds the watchdog, or the device cannot be stopped', () => {
     let stops = 0
     fc.assert(
       fc.property(nearly, ([given, seen]) => {
@@ -247,7 +247,7 @@ describe('whatever was seen', () => {
     expect(stops).toBeGreaterThan(1_000)
   })
 
-  it('HA is asked to let go only with quorum, at rest, and for a row that says until when', () => {
+  it('HA is disarmed only with quorum, while it is idle, and for a request that says how long', () => {
     fc.assert(
       fc.property(anyRow, anySight, (given, seen) => {
         if (nextStep(given, seen).do !== 'disarm-ha') return
@@ -259,7 +259,7 @@ describe('whatever was seen', () => {
     )
   })
 
-  it('what is disarmed for a time never touches the mux, and is armed again once its time is over', () => {
+  it('a temporary disarm never touches watchdog-mux, and is undone at its deadline', () => {
     fc.assert(
       fc.property(anyRow, anySight, (given, seen) => {
         if (given.forGood || given.muxTouched) return
@@ -273,7 +273,7 @@ describe('whatever was seen', () => {
     )
   })
 
-  it('what is armed again never disarms anything, and is forgotten only once it is true', () => {
+  it('arming never disarms anything, and its row is deleted only once the watchdog is armed', () => {
     fc.assert(
       fc.property(anyRow, anySight, (given, seen) => {
         if (given.goal !== 'armed') return
@@ -290,14 +290,14 @@ describe('whatever was seen', () => {
   })
 })
 
-describe('a row of another boot', () => {
+describe('a disarm request from an earlier boot', () => {
   const boot = (wallMs: number) => ({ wallMs, bootId: 'next', monoMs: 5 })
-  it('keeps its deadline by the wall clock', () => {
+  it('a disarm request keeps its wall-clock deadline across a reboot', () => {
     const kept = adopted(row(), boot(NOW.wallMs + 3_600_000))
     expect(kept.rearmAt).toEqual({ wallMs: NOW.wallMs + 7_200_000, bootId: 'next', monoMs: 3_600_005 })
     expect(turned(kept, { now: kept.rearmAt! }).goal).toBe('armed')
   })
-  it('is armed at once where that is past, and after its span at most where the clock begins in 1970', () => {
+  it('after a reboot, a disarm request ends at once if it is overdue, and within its duration if the clock starts in 1970', () => {
     expect(turned(adopted(row(), boot(NOW.wallMs + 1e9)), { now: boot(NOW.wallMs + 1e9) }).goal).toBe('armed')
     expect(adopted(row(), boot(0)).rearmAt?.monoMs).toBe(7_200_005)
   })

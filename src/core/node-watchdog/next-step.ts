@@ -6,12 +6,12 @@ import { act, isMasked, LOOK_LIMIT_MS, muxRuns, stepForGood } from './for-good.t
 import { isDisarmedByPerson, needsHa, refusal } from './refuse.ts'
 import type { Sight, Step } from './types.ts'
 
-/** For HA to let go; then everything is armed again. */
+/** The time that HA gets to release the watchdogs. After that, everything is armed again. */
 export const RELEASE_LIMIT_MS = 900_000
-/** A request may have been lost: it is made again. */
+/** The interval at which a request is repeated, in case it was lost. */
 export const ASK_AGAIN_MS = 30_000
 
-/** The row as of now: once its time is over it is to be armed again, wherever it stands. */
+/** Returns the row with its goal changed to `armed` if its deadline has passed, whichever step it is at. */
 export function turned(row: DisarmRow, sight: Pick<Sight, 'now'>): DisarmRow {
   if (row.goal === 'armed' || row.rearmAt === undefined || !reached(row.rearmAt, sight.now)) return row
   const isLate = row.settledAt === undefined && !row.forGood
@@ -26,7 +26,7 @@ export function armedAgain(row: DisarmRow, { now }: Pick<Sight, 'now'>, note: st
   return { ...rest, goal: 'armed', since: now, note }
 }
 
-/** The one next thing to do. Deterministic; it trusts nothing but what was seen. */
+/** Returns the next step. It is deterministic and relies only on observed state. */
 export function nextStep(row: DisarmRow, sight: Sight): Step {
   return row.goal === 'armed' ? stepToArmed(row, sight) : stepToDisarmed(row, sight)
 }
@@ -54,7 +54,7 @@ function stepToDisarmed(row: DisarmRow, sight: Sight): Step {
   return { do: 'settle', sentence: `HA in cluster ${row.cluster} is disarmed for work on ${node}. ${until}${before}` }
 }
 
-/** What is still to be waited for until HA has let go; undefined once it has. */
+/** Returns the step to take while HA has not released the watchdogs, or undefined once it has. */
 function awaitRelease(row: DisarmRow, sight: Sight): Step | undefined {
   if (row.settledAt !== undefined) return undefined
   if (sight.trusted && sight.armed === 'disarmed' && sight.holding.length === 0) return undefined
@@ -77,7 +77,7 @@ function stand({ trusted, armed, holding, busy }: Sight): string {
   return `HA is disarmed, but ${list(holding)} still ${holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'}.`
 }
 
-/** First the node's own watchdog, so that HA finds it; then HA. It is never given up. */
+/** Restores the node's watchdog first, because HA needs it, and then arms HA. It retries indefinitely. */
 function stepToArmed(row: DisarmRow, sight: Sight): Step {
   if (row.muxTouched) {
     const step = muxBack(row, sight)

@@ -8,7 +8,7 @@ import type { DisarmRefusal, Sight } from './types.ts'
 
 type Request = Pick<DisarmRow, 'cluster' | 'node' | 'forGood' | 'acceptsQuorumLoss'>
 
-/** HA has to be asked to let go: somebody may be fenced for it. */
+/** Reports whether HA could fence a node and therefore has to be disarmed. */
 export function needsHa({ armed, services }: Sight): boolean {
   return armed === 'armed' || armed === 'disarming' || services.length > 0
 }
@@ -18,7 +18,7 @@ export function isDisarmedByPerson({ armed, owners }: Sight): boolean {
   return (armed === 'disarmed' || armed === 'disarming') && !owners.some(({ undoes }) => undoes)
 }
 
-/** Why disarming does not begin, or does not go on where nothing was written yet. */
+/** Returns the reason to refuse disarming. It is checked at the start, and again while nothing has been changed yet. */
 export function refusal(request: Request, sight: Sight): Hold<DisarmRefusal> | undefined {
   const { node, cluster } = request
   if (!sight.trusted) {
@@ -51,7 +51,9 @@ function refusalForGood(request: Request, sight: Sight): Hold<DisarmRefusal> | u
   return sight.inside?.ok === true ? insideRefusal(node, sight.inside.facts) : undefined
 }
 
-/** Why watchdog-mux is not stopped, by what the node looks like from inside. Connected clients are waited for. */
+/**
+ * Returns the reason not to stop watchdog-mux, based on an inspection of the node. Connected clients only cause a wait.
+ */
 export function insideRefusal(node: string, facts: InsideFacts): Hold<DisarmRefusal> | undefined {
   if (!facts.root)
     return no('not-root', `The SSH user on ${node} is not root and cannot see which process holds the watchdog device.`)
@@ -72,7 +74,7 @@ export function insideRefusal(node: string, facts: InsideFacts): Hold<DisarmRefu
   return undefined
 }
 
-/** Nothing is managed any more, and nothing can hasten what is left. */
+/** HA no longer manages any service, and the LRM's idle timeout cannot be shortened. */
 function stillHeld(cluster: string, { holding }: Sight): Hold<DisarmRefusal> {
   const hold = holding.length === 1 ? 'holds its watchdog' : 'hold their watchdogs'
   const sentence =
@@ -81,7 +83,10 @@ function stillHeld(cluster: string, { holding }: Sight): Hold<DisarmRefusal> {
   return no('not-released', sentence)
 }
 
-/** The documented way before pve-ha-manager 5.1.3: the manager lets go of what is ignored, and an LRM without services turns idle. */
+/**
+ * Explains the documented procedure before pve-ha-manager 5.1.3: the manager drops ignored services, and an LRM without
+ * services becomes idle.
+ */
 function tooOld(services: readonly string[]): Hold<DisarmRefusal> {
   const commands = services.map((sid) => `ha-manager set ${sid} --state ignored`)
   const sentence =

@@ -3,8 +3,8 @@ import type { At } from '../time.ts'
 import { later } from '../time.ts'
 
 /**
- * A row that another boot left. Its deadline is what the wall clock says of it, and never further ahead than it was when
- * it was set: a clock that stands wrong must not leave HA disarmed for years.
+ * Converts a row from an earlier boot. The deadline follows the wall clock but is capped at the original duration, so
+ * that a wrong clock cannot leave HA disarmed for years.
  */
 export function adopted(row: DisarmRow, now: At): DisarmRow {
   const { rearmAt, forMs = 0 } = row

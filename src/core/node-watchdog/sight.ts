@@ -12,7 +12,7 @@ export type SightParts = {
   readonly owners: Sight['owners']
 }
 
-/** What the judged cluster says of arming and disarming one of its nodes. */
+/** Extracts from the cluster model the facts needed to arm or disarm one node. */
 export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sight {
   const { node, now, reached, owners, inside } = parts
   const rest = { now, reached, owners, inside }
@@ -23,7 +23,7 @@ export function sightOf(model: ClusterModel | undefined, parts: SightParts): Sig
   const alone = model.nodes.length === 1
   const cost = alone ? false : here?.costsQuorum
   const { busy } = haTransition(model)
-  // While it is being disarmed that is no movement of somebody else's.
+  // The transition that disarming itself causes does not count as HA being busy.
   const moving = ha?.armed === 'disarming' ? undefined : busy
   // A status that still says `disarmed` would be mistaken for a success of the new request.
   const arming = owners.find(({ isUndoing }) => isUndoing)

@@ -3,34 +3,34 @@ import type { Failure, Result } from '../result.ts'
 import type { At } from '../time.ts'
 import type { InsideFacts } from './inside.ts'
 
-/** What was last seen that decides the next step. */
+/** The latest observations, from which the next step is decided. */
 export type Sight = {
   readonly now: At
-  /** There is a fresh view with quorum. */
+  /** Whether there is a fresh view from a node with quorum. */
   readonly trusted: boolean
-  /** `unknown`: before 9.2, or not read. */
+  /** The HA state. It is `unknown` before Proxmox VE 9.2, or if it could not be read. */
   readonly armed: 'armed' | 'standby' | 'disarming' | 'disarmed' | 'unknown'
-  /** What HA is doing that must not be disturbed. */
+  /** A description of any HA activity that must not be interrupted. */
   readonly busy?: string
-  /** HA resources that are managed: not `ignored`. */
+  /** The HA resources that are not in state `ignored`. */
   readonly services: readonly string[]
-  /** Nodes that are there and whose LRM still holds the watchdog, or may. */
+  /** The online nodes whose LRM may still hold the watchdog. */
   readonly holding: readonly string[]
-  /** The node is a member. */
+  /** Whether the node is a member of the cluster. */
   readonly known: boolean
   readonly online: boolean
-  /** Whether its loss would cost quorum; undefined where that is not known. Not of a node that is alone. */
+  /** Whether losing the node would cost quorum, or undefined if unknown. It is false for a single node. */
   readonly costsQuorum?: boolean
-  /** It can be looked at from inside at all. */
+  /** Whether the node can be inspected over SSH. */
   readonly reached: boolean
   readonly inside?: Inside
-  /** The other features, and other nodes' rows, that have a share in HA being disarmed. */
+  /** The other features and disarm requests that also keep HA disarmed. */
   readonly owners: readonly Owner[]
 }
 
 export type Inside = Result<{ at: At; facts: InsideFacts }, Failure<{ at: At }>>
 
-/** What is done next. Everything but `wait` and `look` changes the row, which is on disk before it happens. */
+/** The next step. Every step except `wait` and `look` changes the row, which is stored before the step runs. */
 export type Step =
   | { readonly do: 'disarm-ha' }
   | { readonly do: 'arm-ha' }
@@ -38,9 +38,9 @@ export type Step =
   | { readonly do: 'look' }
   | { readonly do: 'wait'; readonly sentence: string }
   | { readonly do: 'settle'; readonly sentence: string }
-  /** The goal becomes `armed`: what was begun is undone. */
+  /** Changes the goal to `armed`, which undoes the steps taken so far. */
   | { readonly do: 'turn-back'; readonly code: DisarmRefusal; readonly sentence: string }
-  /** It is armed again: nothing is left to remember. */
+  /** Deletes the row, because the watchdog is armed again. */
   | { readonly do: 'forget'; readonly sentence: string }
 
 export type MuxAct = 'mask-mux' | 'stop-mux' | 'unload-softdog' | 'unmask-mux' | 'start-mux'

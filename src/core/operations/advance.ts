@@ -8,10 +8,7 @@ import { stepHolding } from './holding.ts'
 import { stepAllOff, toAllOn } from './turning-off.ts'
 import { stepAllOn } from './turning-on.ts'
 
-/**
- * Lets each live operation take its next step. A power operation written down in this very decision waits for the next
- * one.
- */
+/** Advances each running power operation by one step. An operation created in this decision waits for the next one. */
 export function advanceOperations(draft: Draft, before: State['intents']): void {
   for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id]
@@ -34,7 +31,7 @@ function advance(draft: Draft, operation: PowerOperation): void {
   }
 }
 
-/** Whatever else holds a power operation up: past `mustBeOnBy` it turns on. */
+/** Starts turning the outlets on once `mustBeOnBy` has passed, regardless of what the operation is waiting for. */
 function overdue(draft: Draft, operation: PowerOperation): PowerOperation | undefined {
   if (operation.mustBeOnBy === undefined || (operation.barrier !== 'all-off' && operation.barrier !== 'holding'))
     return undefined

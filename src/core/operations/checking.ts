@@ -12,15 +12,15 @@ import { later, reached } from '../time.ts'
 import { issue, putOperation, slowestMs } from './command.ts'
 import { lookIsFresh } from './last-look.ts'
 
-/** Tries to reach a device before its level is given up. */
+/** The number of attempts to reach a device before falling back to the next level. */
 const IDENTIFY_TRIES = 3
-/** How many cycle times are kept: more than any sensible limit a day. */
+/** The number of cycle timestamps to keep, which exceeds any sensible daily limit. */
 const KEPT_CYCLE_TIMES = 32
-/** What is allowed between the hold and the moment an outlet must be on. */
+/** The margin between the end of the off time and the deadline for the outlet to be on. */
 const ON_SLACK_MS = 60_000
 const MAPPING_CHANGED = 'The configuration of its outlets has changed.'
 
-/** Before anything is cut: the devices say who they are, the host is asked once more, and so are the guards. */
+/** Runs the checks before power is cut: it identifies the devices, probes the host again and rechecks the guards. */
 export function stepChecking(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined)
     return abandon(draft, operation, operation.aborted.code, operation.aborted.sentence)
@@ -81,14 +81,16 @@ function decideToCut(draft: Draft, operation: PowerOperation): void {
   beginCutting(draft, operation)
 }
 
-/** The guards' last word for a power operation; asked before each OFF. */
+/** Returns the guards that block a power operation. They are rechecked before each OFF. */
 export function guardsFor(draft: Draft, operation: PowerOperation): Hold<GuardCode>[] {
   const host = subjectOf(draft.state, operation.target)
   if (host?.mappingHash !== operation.mappingHash) return [{ code: 'mapping-suspect', sentence: MAPPING_CHANGED }]
   return refusalsFor(draft.state, host, operation.purpose, draft.now, operation)
 }
 
-/** The budget is spent and the ON is owed in the same transaction that queues the first command towards OFF. */
+/**
+ * Counts the cycle and records the ON deadline in the same transaction, before the first command that leads to the OFF.
+ */
 function beginCutting(draft: Draft, operation: PowerOperation): void {
   const slowest = Math.max(...operation.legs.map((leg) => slowestMs(draft, leg)))
   const cycles = countCycle(draft, operation)
@@ -136,7 +138,7 @@ function countCycle(draft: Draft, operation: PowerOperation): string {
   return ` (cycle ${outage.cycles} of ${draft.state.policy.maxCyclesPerOutage})`
 }
 
-/** Hosts that answer now: those on the same devices and of the same cluster, as many as are worth asking again. */
+/** Returns up to 64 responding hosts that share a power device or the cluster with the target. */
 function othersAlive(draft: Draft, operation: PowerOperation): string[] {
   const own = hostOf(draft.state, operation.target)
   const devices = new Set(operation.legs.map(({ ref }) => ref.device))
@@ -151,7 +153,10 @@ function othersAlive(draft: Draft, operation: PowerOperation): string[] {
   return names
 }
 
-/** Ends a power operation that has cut nothing. Its request ends with it; recovery decides again from fresh evidence. */
+/**
+ * Cancels a power operation that has not cut any power, and ends its request. Recovery then decides again from fresh
+ * probe results.
+ */
 export function abandon(
   draft: Draft,
   operation: PowerOperation,
@@ -177,14 +182,14 @@ export function abandon(
   )
 }
 
-/** A level whose devices do not answer hands over to the next; without one the operation ends and the guard holds. */
+/** Falls back to the next level when a device does not respond, or cancels the operation if there is none. */
 function giveUpLevel(draft: Draft, operation: PowerOperation, reason: string): void {
   if (!fallBack(draft, operation, reason)) abandon(draft, operation, 'power-device-unreachable', reason)
 }
 
 /**
- * Starts an operation for the same request on the next level. False where there is none. The old operation must have
- * left nothing off.
+ * Starts an operation for the same request on the next level, and returns false if there is none. The old operation
+ * must not have left any outlet off.
  */
 export function fallBack(draft: Draft, operation: PowerOperation, reason: string): boolean {
   const host = hostOf(draft.state, operation.target)

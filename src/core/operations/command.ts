@@ -4,17 +4,17 @@ import type { Command, CommandOp, Leg, PowerOperation } from '../state/features/
 import { metaOf } from '../state/initial.ts'
 import { later } from '../time.ts'
 
-/** A command that could not leave within this is not sent: what it was decided on is no longer fresh. */
+/** A command that cannot be sent within this time is dropped, because the data behind it is stale. */
 const SEND_WITHIN_MS = 5_000
 const FALLBACK_SLOWEST_MS = 60_000
-/** How much longer than the hold the timer inside the device runs: it must never be the first to turn on. */
+/** The device's own timer runs this much longer than the off time, so that it never fires before the watchdog's ON. */
 export const TIMER_SLACK_MS = 60_000
 
 export function timerSeconds({ holdMs }: PowerOperation): number {
   return Math.ceil((holdMs + TIMER_SLACK_MS) / 1000)
 }
 
-/** Puts one leg into its place. */
+/** Updates one leg of a power operation. */
 export function putLeg(draft: Draft, operation: string, index: number, part: Partial<Leg>): void {
   const before = draft.state.intents[operation]
   if (before === undefined) return
@@ -27,7 +27,7 @@ export function putOperation(draft: Draft, operation: string, part: Partial<Powe
   if (before !== undefined) draft.put('intents', operation, { ...before, ...part })
 }
 
-/** Writes a command down and hands it over; it leaves only after the commit. One a leg at a time. */
+/** Records a command, which is sent after the commit. Each leg has at most one command in flight. */
 export function issue(
   draft: Draft,
   operation: PowerOperation,
@@ -54,12 +54,12 @@ export function issue(
   draft.effect({ kind: 'command', command })
 }
 
-/** The longest that one switching command of a leg's device can take, milliseconds. */
+/** Returns the longest time that one switching command can take on a leg's device, in milliseconds. */
 export function slowestMs(draft: Draft, leg: Leg): number {
   return deviceOf(draft.state, leg.ref.device)?.slowestCommandMs ?? FALLBACK_SLOWEST_MS
 }
 
-/** 1 s, 2 s, 4 s ... up to `maxMs`. */
+/** Returns an exponential backoff that starts at 1 s and is capped at `maxMs`. */
 export function backoffMs(attempts: number, maxMs: number): number {
   return Math.min(maxMs, 1000 * 2 ** Math.max(0, Math.min(attempts, 16) - 1))
 }

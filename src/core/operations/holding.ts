@@ -7,10 +7,16 @@ import { type At, later, reached } from '../time.ts'
 import { issue, putOperation } from './command.ts'
 import { onAgain, toAllOn, turnBack } from './turning-off.ts'
 
-/** When the mapping is looked at after the OFF: a host that still answers then is not on that outlet. */
+/**
+ * The delays after the OFF at which the outlet mapping is checked. A host that still replies is not powered by that
+ * outlet.
+ */
 export const MAPPING_LOOKS_MS: readonly number[] = [10_000, 20_000]
 
-/** Off and verified. A cycle waits for its time; an OFF on request is done. */
+/**
+ * Handles an operation whose outlets are verified off. A cycle waits for its off time to pass; a requested OFF
+ * finishes.
+ */
 export function stepHolding(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return turnBack(draft, operation)
   if (operation.kind === 'off') return settleOff(draft, operation)
@@ -31,8 +37,8 @@ function endHold(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * When the hold ends. Within a boot it is measured on the monotonic clock. After a reboot the wall clock may be wrong,
- * so it never lasts longer than `holdMs` from the start of this process.
+ * Returns when the off time ends. Within one boot it is measured on the monotonic clock. After a reboot the wall clock
+ * may be wrong, so it ends at most `holdMs` after this process started.
  */
 export function holdEnd(draft: Draft, operation: PowerOperation): At {
   const allOffAt = operation.allOffAt ?? draft.now
@@ -56,7 +62,10 @@ function askAboutMapping(draft: Draft, operation: PowerOperation): void {
   if (next !== undefined) draft.wakeBy(later(operation.allOffAt, next))
 }
 
-/** An operator's OFF lasts as long as its request. A timer inside the device would undo it, so it is disarmed first. */
+/**
+ * Finishes an operator's OFF, which lasts as long as its request. The device's timer is disarmed first, because it
+ * would turn the outlet back on.
+ */
 function settleOff(draft: Draft, operation: PowerOperation): void {
   for (const [index, leg] of operation.legs.entries()) {
     if (leg.timerArmed !== 'yes') continue

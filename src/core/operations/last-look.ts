@@ -7,18 +7,21 @@ import type { HostPolicy } from '../state/policy.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 import { issue, putOperation, timerSeconds } from './command.ts'
 
-/** Between two looks at a host whose OFF is under way. */
+/** The interval between probes of a host while its OFF is in flight. */
 const WATCH_EVERY_MS = 2_000
 const LAST_LOOK = 'last look: '
 
-/** How long a look, or an order, may carry an OFF. Longer only where the time of the devices is not ours. */
+/**
+ * Returns how long a final probe or an operator's request justifies sending an OFF. The policy overrides this only for
+ * devices that run on a different clock.
+ */
 function freshMs({ state }: Draft): number {
   return state.policy.offLeavesWithinMs ?? OFF_LEAVES_WITHIN_MS
 }
 
 /**
- * Whether an OFF may rest on the last look; a stale one is asked again. By both clocks: the monotonic one stands still
- * while the machine is suspended, and a wall clock that jumped costs but another look.
+ * Reports whether the final probe is fresh enough for an OFF, and repeats it if not. Both clocks are checked, because
+ * the monotonic clock stops during a suspend, and a jump of the wall clock costs only one more probe.
  */
 export function lookIsFresh(draft: Draft, operation: PowerOperation): boolean {
   const look = operation.finalProbe
@@ -32,7 +35,7 @@ export function lookIsFresh(draft: Draft, operation: PowerOperation): boolean {
   return false
 }
 
-/** One that was never answered is asked again. */
+/** Waits for the result of the final probe, and repeats the probe if none arrives. */
 function waitForLook(draft: Draft, operation: PowerOperation, askedAt: At): false {
   const again = later(askedAt, 2 * draft.state.policy.intervalMs)
   if (reached(again, draft.now)) lookAgain(draft, operation)
@@ -46,8 +49,7 @@ function lookAgain(draft: Draft, operation: PowerOperation): void {
 }
 
 /**
- * An OFF leaves while what it was decided on is fresh: the last look, or the decision itself where a person gave the
- * order.
+ * Issues an OFF that expires shortly after the final probe or, if there is no such probe, shortly after this decision.
  */
 export function issueOff(draft: Draft, operation: PowerOperation, index: number): void {
   const from = operation.finalProbe?.answeredAt ?? draft.now
@@ -56,11 +58,14 @@ export function issueOff(draft: Draft, operation: PowerOperation, index: number)
   issue(draft, operation, index, 'off', { sendBefore: later(from, freshMs(draft)), ...timer })
 }
 
-/** Whether a sign of life ends the operation: it was made because there was none. */
+/**
+ * Reports whether a reply from the host cancels the operation, which is the case if it began because the host seemed
+ * dead.
+ */
 const endsByLife = ({ finalProbe, verifiesMapping }: PowerOperation): boolean =>
   finalProbe !== undefined && verifiesMapping !== true
 
-/** An OFF that has begun may take a minute to land: the host is asked all the while, and life ends it. */
+/** Keeps probing the host while an OFF is in flight, which can take a minute. A reply cancels the operation. */
 export function watchForLife(draft: Draft, operation: PowerOperation): void {
   const look = operation.finalProbe
   if (look === undefined || !endsByLife(operation)) return
@@ -71,7 +76,7 @@ export function watchForLife(draft: Draft, operation: PowerOperation): void {
   else draft.wakeBy(again)
 }
 
-/** What fresh answers of its host mean for a power operation that is about to cut it, or has just begun to. */
+/** Applies fresh probe results to a power operation that is about to cut power or has just begun to. */
 export function takeLook(draft: Draft, operation: PowerOperation, answers: readonly Evidence[] | undefined): void {
   const look = operation.finalProbe
   const host = hostOf(draft.state, operation.target)
@@ -106,7 +111,7 @@ function takeLastLook(draft: Draft, operation: PowerOperation, host: HostPolicy,
   })
 }
 
-/** When the last of the answers came: it may have waited for us since. */
+/** Returns when the last result was received, which may be earlier than when it is processed. */
 function newest(answers: readonly Evidence[]): At {
   return answers.reduce(
     (latest, { receivedAt }) => (reached(latest, receivedAt) ? receivedAt : latest),
@@ -114,7 +119,10 @@ function newest(answers: readonly Evidence[]): At {
   )
 }
 
-/** A host that is cycled when it is wedged lives only by its userland. A hung reboot often answers pings, too. */
+/**
+ * Reports whether a result proves the host alive. Only userland replies count if wedged hosts are cycled, or during an
+ * update, because a hung reboot often still answers pings.
+ */
 function isLife({ purpose }: PowerOperation, host: HostPolicy, { says, proves }: Evidence): boolean {
   const cyclesWedged = host.onWedged === 'cycle' || purpose === 'update'
   const userlandOnly = cyclesWedged && host.channels.some((channel) => channel.proves === 'userland')

@@ -7,12 +7,14 @@ import { later, reached } from '../time.ts'
 import { putOperation } from './command.ts'
 import { takeLook } from './last-look.ts'
 
-/** A host that answers a probe sent this long after its verified OFF has its power from elsewhere. */
+/** A host that replies to a probe sent this long after its verified OFF is powered by another outlet. */
 const STILL_ALIVE_AFTER_MS = 10_000
-/** Another host that stops responding within this after the OFF lost its power instead. */
+/** If another host stops responding within this time after the OFF, the outlet is assumed to power that host. */
 const OTHERS_WITHIN_MS = 60_000
 
-/** What fresh answers mean for the operations that are under way: the last look, and whether the right host went off. */
+/**
+ * Applies fresh probe results to the running operations, for the final probe and to check that the right host went off.
+ */
 export function observeForOperations(draft: Draft, byHost: AnswersByHost): void {
   for (const { id } of operationsIn(draft.state.intents)) {
     const operation = draft.state.intents[id] as PowerOperation
@@ -51,7 +53,7 @@ function checkMapping(draft: Draft, operation: PowerOperation, byHost: AnswersBy
   }
 }
 
-/** One missed reply may be chance: the host is asked again at once, and the second one counts. */
+/** One missed reply may be chance, so the host is probed again at once. Returns true on the second miss. */
 function noteOther(draft: Draft, operation: PowerOperation, name: string, answers: readonly Evidence[]): boolean {
   const once = operation.othersSilent ?? []
   if (answers.some(({ says }) => says !== 'silence')) {

@@ -11,7 +11,7 @@ const IDENTIFY_BACKOFF_MAX_MS = 8_000
 const ON_IDENTIFY_BACKOFF_MAX_MS = 60_000
 const DISARM_AGAIN_MS = 10_000
 
-/** Takes in what came of a command. The result of a command that was superseded changes nothing. */
+/** Records the result of a command. The result of a superseded command is ignored. */
 export function takeResult(draft: Draft, id: string, result: CommandResult): void {
   const command = draft.state.commands[id]
   if (command === undefined) return
@@ -73,15 +73,15 @@ function identified(draft: Draft, operation: PowerOperation, command: Command, r
   if (!identityOk && operation.barrier === 'all-off') {
     putOperation(draft, operation.id, { aborted: { ...mismatch, code: 'identity-mismatch' } })
   } else if (!identityOk && operation.barrier !== 'checking' && leg.step !== 'on') {
-    // What is on already, or was never turned off, has no ON that could fail.
+    // An outlet that is already on, or was never turned off, has no ON that could fail.
     onFailed(draft, draft.state.intents[operation.id] as PowerOperation, command.leg)
   }
 }
 
-/** The timer inside the device is a second belt, not a condition: without it the cycle goes on. */
+/** The device's timer is only a backup, so the cycle continues even if it could not be armed. */
 function armed(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
   const ok = result.outcome === 'ok'
-  // A timed-out arming may have worked: it is taken as armed where that matters for disarming.
+  // An attempt that timed out may have armed the timer, so it has to be disarmed later.
   const mayBe = ok || result.outcome === 'ambiguous'
   putLeg(draft, operation.id, command.leg, {
     timerArmed: mayBe ? 'yes' : 'refused',
@@ -92,7 +92,7 @@ function armed(draft: Draft, operation: PowerOperation, command: Command, result
 }
 
 function disarmed(draft: Draft, operation: PowerOperation, command: Command, result: CommandResult): void {
-  // A device that has no timer has none that runs.
+  // A device without a timer has nothing to disarm.
   const done = result.outcome === 'ok' || (result.outcome === 'failed' && result.code === 'not-supported')
   putLeg(draft, operation.id, command.leg, {
     ...(done
@@ -106,7 +106,7 @@ function offResult(draft: Draft, operation: PowerOperation, command: Command, re
   const leg = operation.legs[command.leg] as Leg
   const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'
   const landsUntil = later(draft.now, slowestMs(draft, leg))
-  // The operation has turned back meanwhile: what matters then is only that this OFF may still land.
+  // The operation is no longer turning the outlet off, but this OFF may still take effect.
   if (leg.step !== 'turning-off') {
     if (sent) putLeg(draft, operation.id, command.leg, { offMayLandUntil: landsUntil })
     return

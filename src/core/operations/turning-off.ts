@@ -8,10 +8,10 @@ import { issue, putLeg, putOperation, slowestMs, timerSeconds } from './command.
 import { issueOff, lookIsFresh, watchForLife } from './last-look.ts'
 
 const OFF_TRIES = 3
-/** Between two looks at an outlet whose OFF may still land. */
+/** The interval between reads of an outlet whose OFF may still take effect. */
 export const LOOK_AGAIN_MS = 2_000
 
-/** Every leg to a verified OFF; the guards are asked before each OFF that leaves. */
+/** Drives every leg to a verified OFF. The guards are rechecked before each OFF is sent. */
 export function stepAllOff(draft: Draft, operation: PowerOperation): void {
   if (operation.aborted !== undefined) return turnBack(draft, operation)
   for (const index of operation.legs.keys()) {
@@ -27,7 +27,7 @@ export function stepAllOff(draft: Draft, operation: PowerOperation): void {
   else watchForLife(draft, current)
 }
 
-/** Somebody, or the device itself, has undone an OFF that was verified: there is nothing left to hold. */
+/** Returns a reason to abort if a person or the device has turned an outlet back on after its verified OFF. */
 export function onAgain(draft: Draft, { legs }: PowerOperation): PowerOperation['aborted'] {
   for (const { ref, step, offConfirmedAt } of legs) {
     const device = draft.state.devicesNow[ref.device]
@@ -47,14 +47,14 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
     const sentence = `Outlet ${outletKey(leg.ref)} could not be turned off: ${leg.lastError?.sentence ?? 'it stays on.'}`
     return putOperation(draft, operation.id, { aborted: { code: 'off-failed', sentence } })
   }
-  // After a restart, or where another request took over, the device says again who it is.
+  // The device is identified again after a restart, or after another request took over.
   if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')
   if (leg.step === 'arming') {
     return issue(draft, operation, index, 'arm', { armSeconds: timerSeconds(operation) })
   }
-  // An OFF is out whose effect is not known: look before anything else is sent.
+  // The outcome of an earlier OFF is unknown, so the outlet is read before anything else is sent.
   if (leg.offMayLandUntil !== undefined) return issue(draft, operation, index, 'read')
-  // One look serves all: only when every device is ready to take its OFF at once is the host asked.
+  // One final probe covers all legs, so it runs only when every device is ready for its OFF.
   if (operation.legs.some(isGettingReady) || !lookIsFresh(draft, operation)) return
   const refusals = guardsFor(draft, operation)
   if (refusals.length > 0) {
@@ -73,8 +73,8 @@ function isGettingReady({ step, identityOk }: Leg): boolean {
 }
 
 /**
- * Certain that an OFF did nothing, and will not: it is not simply sent again. The device is made ready again, and the host
- * is asked again.
+ * Handles an OFF that has definitely had no effect. Before a retry, the device is identified and the host is probed
+ * again.
  */
 export function offDidNotLand(
   draft: Draft,
@@ -102,7 +102,9 @@ export function offDidNotLand(
   draft.wakeIn(waitMs)
 }
 
-/** What a read during the OFF means: off is off; on counts only once the OFF can no longer land. */
+/**
+ * Handles a reading taken during an OFF. "Off" counts at once; "on" counts only when the OFF can no longer take effect.
+ */
 export function offWasRead(
   draft: Draft,
   operation: PowerOperation,
@@ -112,7 +114,7 @@ export function offWasRead(
   const leg = operation.legs[index] as Leg
   if (state === 'off') return offConfirmed(draft, operation, index)
   const mayLand = leg.offMayLandUntil !== undefined && !reached(leg.offMayLandUntil, draft.now)
-  // Reads do not use up the tries of the OFF.
+  // Reads do not count against the attempts of the OFF.
   putLeg(draft, operation.id, index, {
     attempts: Math.max(0, leg.attempts - 1),
     nextAt: later(draft.now, LOOK_AGAIN_MS),
@@ -125,7 +127,7 @@ export function offConfirmed(draft: Draft, operation: PowerOperation, index: num
   putLeg(draft, operation.id, index, {
     step: 'off',
     offConfirmedAt: draft.now,
-    // An earlier try of the same OFF may still land: no ON is believed before that.
+    // An earlier attempt of this OFF may still take effect, so no ON counts as verified before then.
     offMayLandUntil: later(draft.now, slowestMs(draft, operation.legs[index] as Leg)),
     nextAt: undefined,
     attempts: 0,
@@ -143,7 +145,7 @@ function allOff(draft: Draft, operation: PowerOperation): void {
   draft.wakeIn(0)
 }
 
-/** Ended before every leg was off: whatever we may have turned off is turned on, and verified. */
+/** Aborts an operation by turning on, and verifying, every outlet that it may have turned off. */
 export function turnBack(draft: Draft, operation: PowerOperation): void {
   const { code, sentence } = operation.aborted as { code: string; sentence: string }
   draft.report(
@@ -158,7 +160,10 @@ export function turnBack(draft: Draft, operation: PowerOperation): void {
   toAllOn(draft, operation)
 }
 
-/** What no OFF was ever meant for is left as it is: a person may have switched it meanwhile. */
+/**
+ * Starts turning the outlets on. An outlet for which no OFF was issued is left alone, because a person may have
+ * switched it.
+ */
 export function toAllOn(draft: Draft, operation: PowerOperation): void {
   putOperation(draft, operation.id, {
     barrier: 'all-on',

@@ -12,14 +12,16 @@ import { fallBack } from './checking.ts'
 import { backoffMs, issue, putLeg, putOperation, TIMER_SLACK_MS } from './command.ts'
 import { beginWaking } from './wake-on-lan.ts'
 
-/** After an ON the outlet is read again this much later, and not before an OFF could no longer land. */
+/** The delay before an outlet is read again after an ON. The read also waits until no OFF can take effect any more. */
 const SETTLE_MS = 2_000
 const ON_BACKOFF_MAX_MS = 60_000
-/** Failures of the ON before it is reported as the loudest alert there is. */
+/** The number of failed ONs after which a critical alert is raised. */
 const LOUD_AFTER_TRIES = 3
 const DISARM_TRIES = 2
 
-/** Every leg to a verified ON. No guard is asked but the identity of the device; it is retried for ever. */
+/**
+ * Drives every leg to a verified ON, and retries indefinitely. Only the device's identity is checked, not the guards.
+ */
 export function stepAllOn(draft: Draft, operation: PowerOperation): void {
   const since = operation.turningOnSince ?? draft.now
   if (operation.turningOnSince === undefined) putOperation(draft, operation.id, { turningOnSince: since })
@@ -46,7 +48,8 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
   if (leg.command !== undefined) return
   if (leg.nextAt !== undefined && !reached(leg.nextAt, draft.now)) return draft.wakeBy(leg.nextAt)
   if (leg.step === 'on') {
-    // The timer inside the device has served. Where it cannot be disarmed it may fire: it can only turn on what is on.
+    // The device's timer is no longer needed. If it cannot be disarmed, it is harmless, because the outlet is already
+    // on.
     if (needsDisarm(leg)) issue(draft, operation, index, 'disarm')
     return
   }
@@ -54,7 +57,7 @@ function stepLeg(draft: Draft, operation: PowerOperation, index: number): void {
   issue(draft, operation, index, leg.step === 'settling' ? 'read' : 'on')
 }
 
-/** The device says that it turned the outlet on: believed only after a second look. */
+/** Schedules a read to verify an ON that the device has acknowledged. */
 export function onAcknowledged(draft: Draft, operation: PowerOperation, index: number): void {
   const leg = operation.legs[index] as Leg
   const soonest = later(draft.now, SETTLE_MS)
@@ -110,7 +113,7 @@ function reportTrouble(draft: Draft, operation: PowerOperation, since: At): void
   )
 }
 
-/** Everything is on and was seen on twice: the operation is done. */
+/** Completes an operation whose outlets have all been confirmed on twice. */
 function finish(draft: Draft, operation: PowerOperation): void {
   const cut = operation.legs.some(({ offCommittedAt }) => offCommittedAt !== undefined)
   const about = { host: operation.target, intent: operation.id }
@@ -124,10 +127,10 @@ function finish(draft: Draft, operation: PowerOperation): void {
   }
   reportFinish(draft, operation, about)
   draft.wakeIn(0)
-  // An outlet that never went off cost the host nothing: the next level may try at once.
+  // An outlet that never went off did not affect the host, so the next level may be tried at once.
   if (operation.aborted?.code === 'off-failed' && fallBack(draft, operation, operation.aborted.sentence)) return
   endRequest(draft, operation.claim.id)
-  // By outlet: what boots now may have been given another name meanwhile.
+  // The hosts are looked up by outlet, because they may have been renamed in the meantime.
   const fed = cut || operation.kind === 'on' ? operation.legs.flatMap(({ ref }) => hostsOn(draft.state, ref)) : []
   for (const { name, bootGraceMs } of fed) draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
   const host = hostOf(draft.state, operation.target)
@@ -153,7 +156,10 @@ function finish(draft: Draft, operation: PowerOperation): void {
   if (operation.kind === 'cycle' && cut) draft.putMeta({ lastCycleEndedAt: draft.now })
 }
 
-/** A recovery whose host comes back proves its outlets; after anything else that turned it on they prove nothing. */
+/**
+ * Records the outlets of a recovery cycle, which count as proven if the host comes back. Other operations prove
+ * nothing.
+ */
 function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: PowerOperation): Pick<HostRecord, 'outage'> {
   const { outage } = recordOf(draft.state, target)
   if (outage === undefined) return {}
@@ -161,7 +167,7 @@ function cycledBy(draft: Draft, { target, purpose, kind, aborted, legs }: PowerO
   return { outage: { ...outage, cycledBy: isRecovery ? legs.map(({ ref }) => outletKey(ref)) : undefined } }
 }
 
-/** A timer of which it is not known when it was armed has fired by then. */
+/** Returns the latest time at which a device timer can fire if it is unknown when it was armed. */
 function latestTimer(draft: Draft, operation: PowerOperation): At {
   return later(draft.now, operation.holdMs + 2 * TIMER_SLACK_MS)
 }

@@ -9,10 +9,13 @@ import { sinceMs } from '../state/since.ts'
 import type { HostNow, State } from '../state/types.ts'
 import { reached } from '../time.ts'
 
-/** Nothing answers a magic packet, and a network card needs a while for its link after power returns. */
+/**
+ * Magic packets are resent because they are not acknowledged, and a network card needs time for its link after power
+ * returns.
+ */
 const RESEND_MS = 30_000
 
-/** The guards that keep recovery from starting a host. The others are about cutting power. */
+/** The guards that also block waking a host. The other guards only concern cutting power. */
 const HOLDS: readonly GuardCode[] = ['dry-run', 'paused', 'maintenance', 'updating', 'ups-on-battery', 'ups-unknown']
 
 /** Returns where a host's magic packets go: its own setting, or else the address that the power failure plan wakes it by. */
@@ -23,8 +26,8 @@ export function wakeOnLanOf({ ups }: Policy, { name, wakeOnLan }: HostPolicy): W
 }
 
 /**
- * Wake-on-LAN completes an ON of recovery or of an operator, and never begins by itself: a host that is off for any other
- * reason was turned off by a person. Plans start their hosts in their own order.
+ * Starts sending Wake-on-LAN packets after an ON by recovery or an operator. Hosts are never woken otherwise, because a
+ * person may have turned them off. Plans start their hosts in their own order.
  */
 export function beginWaking(draft: Draft, host: HostPolicy, purpose: Purpose): void {
   if (purpose !== 'recovery' && purpose !== 'operator') return

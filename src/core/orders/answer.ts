@@ -2,7 +2,7 @@ import { list } from '../phrase.ts'
 import type { Draft } from '../state/draft.ts'
 import type { Order } from '../state/types.ts'
 
-/** The one answer that each order gets. */
+/** Sends the response to an operator's request. Each request gets exactly one. */
 export function answer(draft: Draft, ok: boolean, code: string, sentence: string, operation?: string): void {
   draft.effect({ kind: 'answer', ok, code, sentence, intent: operation })
 }

@@ -27,7 +27,10 @@ export function postponeOrder(draft: Draft, order: Extract<Order, { order: 'post
   answer(draft, true, 'postponed', sentence)
 }
 
-/** People press Pause to stop a shutdown on battery, so its preview and its answer say that it does not. */
+/**
+ * Returns a warning for the preview and the response of a pause, because users may expect it to stop a shutdown on
+ * battery.
+ */
 export function notStoppedByPause({ policy }: State): string[] {
   if (policy.ups === undefined) return []
   return [

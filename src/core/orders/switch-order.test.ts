@@ -7,7 +7,7 @@ test.each([
   ['cycle', 'web:admin asked for a power cycle of pve2: new fan.'],
   ['off', 'web:admin asked for pve2 to be turned off: new fan.'],
   ['on', 'web:admin asked for pve2 to be turned on: new fan.'],
-] as const)('the order %s leaves an event that names who gave it', (goal, sentence) => {
+] as const)('the request %s is recorded in an event that names the operator', (goal, sentence) => {
   const order = {
     order: 'switch',
     by: 'web:admin',

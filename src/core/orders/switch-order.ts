@@ -16,10 +16,13 @@ import { answer, refuse, unknownHost } from './answer.ts'
 
 type SwitchOrder = Extract<Order, { order: 'switch' }>
 
-/** A supervised cycle needs no long hold: only time for two looks at who stopped responding. */
+/** The off time of a supervised cycle, which only has to cover two probes of which host stopped responding. */
 export const VERIFY_HOLD_MS = 30_000
 
-/** An operator's on, off, cycle or verify. The operator sees more than we do; only promises to others stand against it. */
+/**
+ * Handles an operator's on, off, cycle or verify request. Only the guards that protect a safety guarantee can refuse
+ * it.
+ */
 export function switchOrder(draft: Draft, order: SwitchOrder): void {
   if (roundOf(draft.state).stopping) {
     return refuse(draft, order, 'stopping', 'The watchdog is stopping: it starts no new power operations.')
@@ -31,7 +34,7 @@ export function switchOrder(draft: Draft, order: SwitchOrder): void {
   const host = hostOf(draft.state, target)
   if (order.goal === 'on' && host?.levels.length === 0) return wake(draft, order, host)
   const refusals = refusalsOf(draft, order, target)
-  // An ON is tried for ever: of an outlet that does not exist it would call for help for ever.
+  // An ON is retried indefinitely, so one for a nonexistent outlet would alert forever.
   const missing = refusals.find(({ code }) => code === 'outlet-missing')
   if (order.goal === 'on' && missing !== undefined && !isOffByUs(draft, target)) {
     return refuse(draft, order, missing.code, missing.sentence, target)
@@ -46,7 +49,7 @@ export function switchOrder(draft: Draft, order: SwitchOrder): void {
   cycle(draft, order, target)
 }
 
-/** A host by name, or `DEVICE/OUTLET`; an outlet that is all of a host's power means that host. */
+/** Resolves a host name or `DEVICE/OUTLET`. An outlet that is a host's only power supply resolves to that host. */
 function targetOf(draft: Draft, order: SwitchOrder): string | undefined {
   if (hostOf(draft.state, order.target) !== undefined) return order.target
   const slash = order.target.indexOf('/')
@@ -75,14 +78,17 @@ function targetOf(draft: Draft, order: SwitchOrder): string | undefined {
   return only?.name ?? `${OUTLET}${key}`
 }
 
-/** As the device itself says; before it was asked, as it is configured. */
+/**
+ * Reports whether the outlet exists according to the device, or according to the configuration if the device has not
+ * been read yet.
+ */
 function hasOutlet(draft: Draft, ref: DeviceRef): boolean {
   const seen = draft.state.devicesNow[ref.device]?.readings
   if (seen !== undefined && Object.keys(seen).length > 0) return seen[ref.outlet] !== undefined
   return outletOf(draft.state, ref) !== undefined
 }
 
-/** Two power operations may never share an outlet. */
+/** Two power operations must never share an outlet. */
 function busyElsewhere(draft: Draft, target: string): string | undefined {
   const keys = keysOf(draft, target)
   const other = Object.values(draft.state.intents).find(
@@ -97,7 +103,7 @@ function refusalsOf(draft: Draft, order: SwitchOrder, target: string): Hold<Guar
   const live = operationOn(draft.state, target)
   return refusalsFor(draft.state, subject, 'operator', draft.now).filter(({ code }) => {
     if (code === 'protected-outlet') return !order.protected
-    // An OFF for the host that is being cycled takes its operation over; a second cycle has to wait.
+    // An OFF takes over a running power cycle of the same host, but a second cycle has to wait.
     return code !== 'cycle-in-flight' || live === undefined || order.goal !== 'off'
   })
 }
@@ -108,8 +114,9 @@ function isOffByUs({ state }: Draft, target: string): boolean {
 }
 
 /**
- * Whether an ON would do nothing for a host that is not running. If in doubt the ON is sent: a reading from before the host
- * stopped responding counts only if it was shut down cleanly, since somebody may have turned the outlet off meanwhile.
+ * Reports whether a host is down although its outlets are on, so that an ON would have no effect. In doubt it returns
+ * false. A reading from before the host stopped responding counts only after a clean shutdown, because the outlet may
+ * have been turned off since.
  */
 function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   const { state, now } = draft
@@ -130,7 +137,7 @@ function isDownWithPower(draft: Draft, host: HostPolicy): boolean {
   })
 }
 
-/** Starts a host whose outlets are already on. Its power is never cut without an order that says so. */
+/** Starts a host whose outlets are already on. Its power is never cut without an explicit request. */
 function start(draft: Draft, order: SwitchOrder, host: HostPolicy): void {
   const { name } = host
   if (wakeOnLanOf(draft.state.policy, host) !== undefined) {
@@ -163,7 +170,7 @@ function turnOn(draft: Draft, order: SwitchOrder, target: string): void {
   answer(draft, true, 'turning-on', `${order.target} is being turned on.`)
 }
 
-/** The operator's last word counts: an earlier one, under whatever name of the outlet, does not come back. */
+/** Ends earlier operator requests for the same outlets, under any name, so that only the latest one applies. */
 function endEarlierRequests(draft: Draft, target: string): void {
   const keys = keysOf(draft, target)
   for (const request of Object.values(draft.state.claims)) {
@@ -223,7 +230,7 @@ function requestFor(
     ...(order.protected ? { overridesProtected: true } : {}),
     ...fields,
   })
-  // The events of the operation say what is switched, but not for whom.
+  // The operation's own events do not say who requested it.
   const what =
     order.goal === 'cycle' ? `a power cycle of ${order.target}` : `${order.target} to be turned ${order.goal}`
   draft.report('claim-made', `${order.by} asked for ${what}: ${clause(order.reason)}.`, { host: target })

@@ -11,7 +11,7 @@ import { answer, refuse, unknownHost } from './answer.ts'
 import { notStoppedByPause, postponeOrder } from './postpone-order.ts'
 import { switchOrder } from './switch-order.ts'
 
-/** Carries out what an operator asked for, or refuses it with a reason. Exactly one answer for each order. */
+/** Carries out an operator's request or refuses it with a reason. Each request gets exactly one response. */
 export function takeOrder(draft: Draft, order: Order): void {
   switch (order.order) {
     case 'switch':
@@ -33,7 +33,7 @@ export function takeOrder(draft: Draft, order: Order): void {
   }
 }
 
-/** False, and refused, where the target is neither `*` nor a configured host. */
+/** Refuses the request and returns false if the target is neither `*` nor a configured host. */
 function knows(draft: Draft, order: Order, target: string): boolean {
   if (target === '*' || hostOf(draft.state, target) !== undefined) return true
   refuse(draft, order, 'unknown-host', unknownHost(draft, target))
@@ -117,7 +117,7 @@ function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockou
   const outage =
     record.outage === undefined ? undefined : { ...record.outage, cycles: 0, wouldCycles: 0, wouldCycleAt: undefined }
   draft.putRecord(order.host, { lockout: undefined, mappingSuspect: undefined, cycleTimes: [], outage })
-  // What the device itself says is no doubt of ours, and is still there.
+  // Warnings that come from the device's own data cannot be cleared, so they are repeated.
   const host = hostOf(draft.state, order.host)
   const doubts = host === undefined ? [] : outletDoubts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
   const sentence = `Cleared for ${order.host}: ${list(cleared)}.${doubts.join('')}`
@@ -125,7 +125,7 @@ function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockou
   answer(draft, true, 'cleared', sentence)
 }
 
-/** Forgets the pin: the next look at the device pins what it says then. */
+/** Deletes the pinned identity, so that the next poll pins whichever device responds. */
 function acceptDevice(draft: Draft, order: Extract<Order, { order: 'accept-device' }>): void {
   const device = policyIndex(draft.state.policy).device(order.device)
   if (device === undefined) {

@@ -16,20 +16,20 @@ function turnOn(host: Partial<HostPolicy> = {}, over: Partial<State> = {}) {
 }
 
 describe('turning on a host that is down while its outlet is on', () => {
-  it('is refused with the offer of a power cycle', () => {
+  it('turning on a dead host that has power is refused, and a power cycle is suggested', () => {
     expect(turnOn()).toMatchObject({
       answer: { ok: false, code: 'needs-cycle', sentence: expect.stringContaining('outlets cycle pve4') },
       operations: [],
     })
   })
 
-  it('wakes it if it has Wake-on-LAN', () => {
+  it('turning on a dead host that has power wakes it if it has Wake-on-LAN', () => {
     const result = turnOn({ wakeOnLan: { mac: '02:00:00:00:00:04', broadcast: '192.0.2.255', port: 9 } })
     expect(result).toMatchObject({ answer: { ok: true, sentence: 'pve4 is being woken.' }, operations: [] })
     expect(result.effects).toContainEqual(expect.objectContaining({ kind: 'wake-on-lan', host: 'pve4' }))
   })
 
-  it('wakes it by the MAC address that the power failure plan knows', () => {
+  it('turning on a dead host that has power wakes it by the MAC address from the power failure plan', () => {
     const mac = '02:00:00:00:00:04'
     const fed = { host: 'pve4', units: [], onBatteryWhen: 'any', shutdownBy: ['api'], startBy: ['wake'], mac } as const
     const { effects } = turnOn(
@@ -39,7 +39,7 @@ describe('turning on a host that is down while its outlet is on', () => {
     expect(effects).toContainEqual(expect.objectContaining({ kind: 'wake-on-lan', host: 'pve4', mac }))
   })
 
-  it('starts it by a BMC that reports it as off', () => {
+  it('turning on a dead host starts it through a BMC that reports it as off', () => {
     const bmc = { device: 'strip', outlet: '3' }
     const outlets = { 'strip/3': { key: 'strip/3', lastState: 'off', personOffSince: ago(MINUTE) } } as const
     const { operations } = turnOn({ levels: [[{ device: 'strip', outlet: '5' }], [bmc]] }, { outlets })
@@ -50,7 +50,7 @@ describe('turning on a host that is down while its outlet is on', () => {
     ['is old', stripNow({ readings: { 5: { state: 'on', at: ago(5 * MINUTE) } } })],
     ['is unknown', stripNow({ readings: { 5: { state: 'unknown', at: NOON } } })],
     ['comes from a device that no longer responds', stripNow({ reachable: false })],
-  ])('still sends the ON if the reading %s', (_, strip) => {
+  ])('turning on a dead host still sends the ON if the reading %s', (_, strip) => {
     expect(turnOn({}, { devicesNow: { strip } }).operations).toMatchObject([{ kind: 'on' }])
   })
 })

@@ -5,13 +5,16 @@ import type { FoundBreadcrumb, State } from '../state/types.ts'
 import { type At, reached } from '../time.ts'
 
 export type Knowledge = {
-  /** etcd names a leader, and the rows are that leader's as of now. */
+  /** Whether etcd has a leader and the local rows are up to date with it. */
   readonly isInformed: boolean
-  /** The OFF may have left after the term had ended, so that the leader knows nothing of it. */
+  /** Whether the OFF may have been sent after this instance's term ended, so that the leader does not know about it. */
   readonly mayBeLate: boolean
 }
 
-/** What an instance that does not lead does about a breadcrumb of its own. `pay`: turn the outlet on if it is off. */
+/**
+ * Decides what an instance that is not the leader does with one of its own breadcrumbs. `pay` means turning the outlet
+ * on if it is off.
+ */
 export function judgeDebt(state: State, debt: FoundBreadcrumb, known: Knowledge, now: At): 'wait' | 'pay' | 'forget' {
   const key = outletKey(debt)
   const outlet = state.outlets[key]
@@ -20,12 +23,12 @@ export function judgeDebt(state: State, debt: FoundBreadcrumb, known: Knowledge,
     legs.some(({ ref, offCommittedAt }) => outletKey(ref) === key && offCommittedAt !== undefined),
   )
   if (operation === undefined) {
-    // A leader that does not know of an OFF takes it for a person's.
+    // A leader that does not know about an OFF assumes that a person turned the outlet off.
     const mayBeOurs = known.mayBeLate || metaOf(state).forcedDryRun !== undefined
     return outlet?.personOffSince === undefined || mayBeOurs ? 'pay' : 'forget'
   }
   if (operation.id !== debt.intent || operation.kind === 'off') return 'forget'
-  // The leader may be the one that cannot reach the device.
+  // The leader may be unable to reach the device, so this instance steps in after the deadline.
   if (known.isInformed) return operation.mustBeOnBy !== undefined && reached(operation.mustBeOnBy, now) ? 'pay' : 'wait'
   const isHolding = operation.barrier === 'all-off' || operation.barrier === 'holding'
   return isHolding && sinceMs(state, debt.offAt, now) < debt.holdMs ? 'wait' : 'pay'

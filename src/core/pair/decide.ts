@@ -10,7 +10,10 @@ import type { At } from '../time.ts'
 import { extendLanding, inherit } from './takeover.ts'
 import { watchOnly } from './watch-only.ts'
 
-/** `decide` for one of several instances: the leader decides as a single one does, the others only watch. */
+/**
+ * The variant of `decide` for several instances. The leader decides like a single instance, and the others only
+ * monitor.
+ */
 export function decidePaired(state: State, input: Input, now: At, slice?: Slice): Decision {
   const before = new Draft(state, now)
   if (input.kind === 'pair') takePair(before, input)
@@ -25,7 +28,7 @@ export function decidePaired(state: State, input: Input, now: At, slice?: Slice)
   return joined(joined(before.decision(), { ...main, events }), after.decision())
 }
 
-/** A takeover goes the way of a restart. */
+/** A takeover is handled like a restart. */
 function asAlone(input: Input): Input {
   if (input.kind !== 'pair' || input.takeover === undefined) return input
   return { kind: 'started', breadcrumbs: input.takeover.breadcrumbs }
@@ -39,7 +42,7 @@ function takePair(draft: Draft, { pair, rows = [], takeover, doubt, stoodStill }
   for (const { collection, key, value } of rows) draft.put(collection, key, value)
   if (stoodStill === true) forgetEvidence(draft)
   if (takeover !== undefined) {
-    // A restart has no evidence that could be stale, so it does not look for a gap.
+    // The restart path does not check for a stall, because a new process has no probe results that could be stale.
     voidAfterGap(draft)
     inherit(draft, takeover)
   }
@@ -50,7 +53,7 @@ function takePair(draft: Draft, { pair, rows = [], takeover, doubt, stoodStill }
   }
 }
 
-/** What only a leader keeps up to date. */
+/** Clears the refusals and storms, which only a leader keeps up to date. */
 function forgetRefusals(draft: Draft): void {
   draft.putRound({ storms: {}, stormCanary: undefined })
   for (const seen of Object.values(draft.state.hostsNow)) {

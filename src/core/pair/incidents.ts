@@ -4,9 +4,9 @@ import { firing, resolved } from '../alerts/own/update.ts'
 import type { State } from '../state/types.ts'
 import { LOCAL_ALERTS } from './rows.ts'
 
-// The rows of alerts are copied, but incidents and outboxes are each instance's own.
+// Alert rows are replicated, but each instance has its own incidents and outboxes.
 
-/** Whether the leader decides when this incident ends. */
+/** Reports whether the leader decides when this incident ends. */
 export function isLeadersIncident({ source, labels }: Pick<Incident, 'source' | 'labels'>): boolean {
   const { alertname = '' } = labels
   return source === 'own' && conditionOf(alertname) !== undefined && !LOCAL_ALERTS.has(alertname)
@@ -18,7 +18,10 @@ function firingRows({ alerts }: State) {
   )
 }
 
-/** A new leader raises again what fires: the former one may have died before its message left. */
+/**
+ * Returns the firing alerts that a new leader raises again, because the former leader may have died before notifying
+ * anyone.
+ */
 export function inheritedAlerts(state: State, open: readonly Incident[]): AlertUpdate[] {
   const known = new Set(open.filter(isLeadersIncident).map(({ fingerprint }) => fingerprint))
   return firingRows(state)
@@ -28,7 +31,7 @@ export function inheritedAlerts(state: State, open: readonly Incident[]): AlertU
     )
 }
 
-/** Each instance resolves what it has raised, once the leader's rows say that it is over. */
+/** Returns resolutions for the incidents that this instance raised and that no longer fire on the leader. */
 export function endedAlerts(state: State, open: readonly Incident[], nowMs: number): AlertUpdate[] {
   const holds = new Set(firingRows(state).map(({ fired }) => fired.fingerprint))
   return open

@@ -12,7 +12,7 @@ function few(names: readonly string[]): string {
   return list(names.length > MAX_NAMED ? [...names.slice(0, MAX_NAMED), `${names.length - MAX_NAMED} more`] : names)
 }
 
-/** Why this instance would make a poor leader, as clauses. */
+/** Returns the problems that would make this instance a poor leader, such as "cannot write its state". */
 export function problemsOf(state: State): string[] {
   const { storeOk, isolatedSince, brokenChannels } = roundOf(state)
   const unreachable = state.policy.devices
@@ -26,7 +26,7 @@ export function problemsOf(state: State): string[] {
   ]
 }
 
-/** Another instance that may lead and lacks a problem of this one, without having one of its own. */
+/** Returns another eligible instance whose problems are a strict subset of this instance's, if there is one. */
 export function fitterOf(own: Member, others: readonly Member[]): Member | undefined {
   return others.find(
     ({ observer, problems }) =>
@@ -34,7 +34,9 @@ export function fitterOf(own: Member, others: readonly Member[]): Member | undef
   )
 }
 
-/** What this instance can testify to. Life always counts; a missing reply only while its own network works. */
+/**
+ * Returns the verdicts that this instance shares with the others. `down` is included only while its own network works.
+ */
 export function sightingsOf(state: State, now: At, measure: (host: string) => Omit<Sighting, 'verdict'>): Sightings {
   const { at, referencesAnswer } = roundOf(state)
   if (elapsedMs(at, now) > 2 * state.policy.intervalMs) return {}
@@ -47,19 +49,22 @@ export function sightingsOf(state: State, now: At, measure: (host: string) => Om
   return hosts
 }
 
-/** One reply of the kernel is life, although the verdict waits for more. */
+/** A single reply from the kernel proves the host alive, even though the `wedged` verdict needs several rounds. */
 function testimony({ verdict, wedgedRounds }: HostNow): HostNow['verdict'] {
   return wedgedRounds > 0 && verdict !== 'up' ? 'wedged' : verdict
 }
 
-/** The parts of the configuration in which two instances differ. An observer needs no power devices or channels. */
+/**
+ * Returns the configuration sections in which two instances differ. Observers are exempt, because they need no power
+ * devices or channels.
+ */
 export function differencesOf(own: Member, other: Member): string[] {
   if (own.observer || other.observer) return []
   const parts = new Set([...Object.keys(own.settings), ...Object.keys(other.settings)])
   return [...parts].filter((part) => own.settings[part] !== other.settings[part]).sort()
 }
 
-/** How the instances differ; undefined where they do not. */
+/** Describes conflicts of name, version or configuration between the instances. Returns undefined if there are none. */
 export function mismatchOf(own: Member, others: readonly Member[]): string | undefined {
   const sentences = others.flatMap((other, index) => {
     const parts = differencesOf(own, other)
@@ -75,7 +80,10 @@ export function mismatchOf(own: Member, others: readonly Member[]): string | und
   return sentences.length === 0 ? undefined : sentences.join(' ')
 }
 
-/** What the leader lacks in the others; undefined where it lacks nothing. `gone`: names of those that were there. */
+/**
+ * Describes missing or impaired instances, or returns undefined if all are healthy. `gone` names those that have
+ * disappeared.
+ */
 export function degradationOf(
   own: Member,
   others: readonly Member[],
@@ -84,7 +92,7 @@ export function degradationOf(
 ): string | undefined {
   const sentences = gone.map((name) => `${name} is not responding.`)
   for (const { name, problems } of others) {
-    // What the leader suffers from as well has an alert of its own.
+    // A problem that the leader also has is covered by its own alert.
     const theirs = problems.filter((problem) => !own.problems.includes(problem))
     if (theirs.length > 0) sentences.push(`${name} ${few(theirs)}.`)
   }

@@ -2,14 +2,15 @@ import { isRecord } from '../json.ts'
 import { type At, elapsedMs, later } from '../time.ts'
 import type { Head } from './records.ts'
 
-// One machine's instants mean nothing on another: the monotonic clocks are unrelated, and the wall clocks may differ by
-// hours. Rows in etcd therefore hold pair time, which each leader continues from the last by its own monotonic clock.
+// Timestamps cannot be compared across machines, because monotonic clocks are unrelated and wall clocks may differ by
+// hours. Rows in etcd therefore use "pair time", which each leader continues from its predecessor on its own monotonic
+// clock.
 
-/** Pair time was `pairMs` at the local instant `at`. */
+/** Maps pair time to local time: pair time was `pairMs` at the local instant `at`. */
 export type Anchor = {
   readonly pairMs: number
   readonly at: At
-  /** Derived from a wall clock, since no leader was heard in this boot. */
+  /** Whether the anchor was estimated from the wall clock, because no leader has been seen in this boot. */
   readonly isGuess: boolean
 }
 
@@ -20,8 +21,9 @@ export function pairMsAt({ pairMs, at }: Anchor, now: At): number {
 }
 
 /**
- * The anchor once `head` was read; the same object where it still fits. `maxAgeMs`: how long ago the head was written at
- * most, where that is known. The result errs towards less time having passed, so that no hold or grace is cut short.
+ * Returns the anchor to use after reading `head`, which is `known` itself if that is still accurate. `maxAgeMs` is the
+ * maximum age of the head, if known. The result underestimates elapsed time, so that no off time or grace period is cut
+ * short.
  */
 export function anchored(known: Anchor | undefined, head: Head, now: At, maxAgeMs: number | undefined): Anchor {
   const measured = { pairMs: head.pairMs, at: now, isGuess: false }
@@ -32,14 +34,14 @@ export function anchored(known: Anchor | undefined, head: Head, now: At, maxAgeM
   }
   const ageMs = pairMsAt(known, now) - head.pairMs
   if (maxAgeMs !== undefined && (known.isGuess || ageMs > maxAgeMs)) return measured
-  // Nothing is read before it is written: this clock is slow, or stood still.
+  // A negative age means that the local clock is slow or was stopped.
   return ageMs < -TOLERANCE_MS ? { ...measured, isGuess: known.isGuess } : known
 }
 
-/** A new anchor rewrites every local row, which a smaller error is not worth. */
+/** Smaller errors are ignored, because a new anchor rewrites every local row. */
 const TOLERANCE_MS = 1_000
 
-/** A row as it is kept in etcd. */
+/** Serializes a row for etcd, converting its timestamps to pair time. */
 export function encodeRow(row: unknown, anchor: Anchor, now: At): string {
   const nowMs = pairMsAt(anchor, now)
   return JSON.stringify(row, (_field, value: unknown) => {
@@ -49,7 +51,7 @@ export function encodeRow(row: unknown, anchor: Anchor, now: At): string {
   })
 }
 
-/** A row of etcd with local instants; undefined where it is not JSON. */
+/** Parses a row from etcd, converting its timestamps to local time. Returns undefined if it is not JSON. */
 export function decodeRow(text: string, anchor: Anchor, now: At): unknown {
   try {
     return JSON.parse(text, (_field, value: unknown) =>
@@ -60,7 +62,10 @@ export function decodeRow(text: string, anchor: Anchor, now: At): unknown {
   }
 }
 
-/** What this boot has not measured counts as from an earlier one, to which the core applies its rules for reboots. */
+/**
+ * Converts pair time to local time. An instant that was not measured in this boot is assigned to an earlier boot, so
+ * that the rules for reboots apply.
+ */
 export function localInstant(pairMs: number, anchor: Anchor, now: At): At {
   const at = later(now, pairMs - pairMsAt(anchor, now))
   return anchor.isGuess || at.monoMs < 0 ? { ...at, bootId: BEFORE_THIS_BOOT, monoMs: pairMs } : at

@@ -1,12 +1,15 @@
 import { isRecord, parseJsonObject } from '../json.ts'
 import type { Sighting, Sightings } from '../state/features/pair.ts'
 
-// What the instances keep in etcd, below the configured prefix. Readers ignore fields that they do not know.
+// This file defines the records that the instances store in etcd under the configured prefix. Readers ignore unknown
+// fields.
 
-/** Raised only by a change that an older version would misread. That version then neither copies nor leads. */
+/**
+ * Increase this only for a change that an older version would misread. Older versions then neither replicate nor lead.
+ */
 export const FORMAT = 1
 
-/** Small, and read every tick. */
+/** The prefix of the small records that are read on every tick. */
 export const LIVE = 'live/'
 export const LEADER = `${LIVE}leader`
 export const HEAD = `${LIVE}head`
@@ -16,41 +19,41 @@ export const ROWS = 'rows/'
 
 export type Entries = ReadonlyMap<string, string>
 
-/** Goes with its lease, which is never used for a second term. */
+/** The leader record. It expires with its lease, which is never reused for a second term. */
 export type Leader = { readonly name: string; readonly lease: string; readonly url?: string }
 
-/** Rewritten by every transaction of a leader. */
+/** The record that the leader rewrites in every transaction. */
 export type Head = {
   readonly format: number
-  /** Grows with each transaction, over all terms: a lower one than before means that etcd was restored. */
+  /** A transaction counter that spans all terms. If it decreases, etcd was restored from a backup. */
   readonly count: number
   /** The `count` at which a row last changed. */
   readonly rowsAt: number
   /** False while a leader is filling an empty etcd. */
   readonly whole: boolean
   readonly by: string
-  /** When the term began, and when this was written, in pair time. */
+  /** The start of the term and the time of this write, in pair time. */
   readonly sinceMs: number
   readonly pairMs: number
   readonly wallMs: number
 }
 
-/** What an instance says of itself. Goes with its lease. */
+/** The record that an instance publishes about itself. It expires with its lease. */
 export type Member = {
   readonly name: string
   readonly version: string
   readonly observer: boolean
   readonly url?: string
   readonly intervalMs: number
-  /** Why it would make a poor leader, as clauses. */
+  /** The problems that would make the instance a poor leader. */
   readonly problems: readonly string[]
-  /** A digest of each part of its configuration. */
+  /** A digest of each section of the instance's configuration. */
   readonly settings: Readonly<Record<string, string>>
-  /** The highest `count` that it has seen, where etcd has a lower one. */
+  /** The highest `count` that the instance has seen. It is set only if etcd has a lower one. */
   readonly ahead?: number
 }
 
-/** `round` tells a new report from the last one. */
+/** The probe results of an instance. `round` distinguishes a new report from the previous one. */
 export type Report = { readonly round: number; readonly hosts: Sightings }
 
 function parse(text: string | undefined, types: Readonly<Record<string, string>>) {
@@ -92,7 +95,7 @@ function isSighting(entry: [string, unknown]): entry is [string, Sighting] {
   return seen.verdict === 'up' || seen.verdict === 'wedged' || seen.verdict === 'down'
 }
 
-/** Why this version must leave the keys below the prefix alone; undefined where it may use them. */
+/** Returns why this version must not use the keys under the prefix, or undefined if it may. */
 export function whyUnusable(entries: Entries): string | undefined {
   const head = entries.get(HEAD)
   const format = parse(head, { format: 'number' })?.format

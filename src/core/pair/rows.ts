@@ -2,9 +2,9 @@ import { isDurable } from '../state/apply.ts'
 import { type Change, DURABLE, type DurableName, type State } from '../state/types.ts'
 import { type Entries, ROWS } from './records.ts'
 
-/** Alerts about one instance itself. Each instance raises its own, and their rows are not copied. */
+/** Alerts that concern a single instance. Each instance raises its own, and their rows are not replicated. */
 export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
-  // Ansible reports to the instance on its own machine, whichever leads.
+  // Ansible reports to the instance on its own machine, whether or not that is the leader.
   'GuestPatchingFailed',
   'GuestPatchingFinished',
   'WatchdogChannelFailing',
@@ -17,12 +17,12 @@ export const LOCAL_ALERTS: ReadonlySet<string> = new Set([
   'WatchdogUplinkDown',
 ])
 
-/** etcd takes 128 operations and 1.5 MiB in a transaction by default (`--max-txn-ops`, `--max-request-bytes`). */
+/** By default, etcd accepts 128 operations and 1.5 MiB per transaction (`--max-txn-ops`, `--max-request-bytes`). */
 export const MAX_BATCH_ROWS = 100
 /** A character takes up to three bytes. */
 const MAX_BATCH_CHARACTERS = 400_000
 
-/** Rows by their keys in etcd. */
+/** Rows, indexed by their etcd keys. */
 export type Rows = ReadonlyMap<string, unknown>
 export type RowCheck = (collection: DurableName, value: unknown) => string | undefined
 
@@ -37,7 +37,7 @@ export function rowKey(collection: string, key: string): string {
   return `${ROWS}${FOLDERS.get(collection) ?? collection}/${key}`
 }
 
-/** The change that a key of etcd stands for; its collection may be one that the core does not know. */
+/** Converts an etcd key and value to a state change. Its collection may be unknown to this version. */
 function changeOf(path: string, value: unknown): Change {
   const [folder = '', ...key] = path.slice(ROWS.length).split('/')
   return { collection: COLLECTIONS.get(folder) ?? folder, key: key.join('/'), value } as Change
@@ -60,8 +60,8 @@ export function sharedRows(state: State): Rows {
 }
 
 /**
- * What makes the shared rows of `state` equal to `entries`; nothing is merged. Rows that are as in `before` are not read
- * again. Collections of a later version are left alone, and rows that cannot be used are named.
+ * Returns the changes that make the shared rows of `state` equal to `entries`, without merging, and the keys of
+ * unreadable rows. It skips rows that are unchanged since `before`, and collections of a later version.
  */
 export function adoptRows(
   state: State,
@@ -84,15 +84,15 @@ export function adoptRows(
 }
 
 /**
- * A leader may die between two transactions. Ids are therefore reserved first, and power operations go last: one must not
- * begin before its budget is spent, nor end before its boot grace is noted.
+ * Orders the writes, because a leader may die between two transactions. IDs are reserved first and power operations go
+ * last: an operation must not begin before its cycle is counted, or end before its boot grace is stored.
  */
 function rankOf(path: string): number {
   if (path.startsWith(rowKey('meta', ''))) return 0
   return path.startsWith(rowKey('intents', '')) || path.startsWith(rowKey('commands', '')) ? 2 : 1
 }
 
-/** The rows of the next transaction, out of those that wait. An undefined text removes its row. */
+/** Selects the pending rows for the next transaction. An undefined value deletes its row. */
 export function nextBatch(waiting: ReadonlyMap<string, string | undefined>): [string, string | undefined][] {
   const batch: [string, string | undefined][] = []
   let characters = 0

@@ -13,17 +13,17 @@ import { sinceMs } from '../state/since.ts'
 import type { State, Takeover } from '../state/types.ts'
 import { type At, later, reached } from '../time.ts'
 
-/** One more than a rolling restart of three instances can cause. */
+/** The number of takeovers that counts as flapping: one more than a rolling restart of three instances can cause. */
 export const FLAPS = 4
 export const FLAPS_WITHIN_MS = 1_800_000
 
-/** What a new leader notes before it goes through the restart path. */
+/** Records the takeover and the outlets that the former leader may still switch. It runs before the restart path. */
 export function inherit(draft: Draft, { name, from, leaseMs }: Takeover): void {
   const { inheritedDebts = {}, takeovers = [] } = metaOf(draft.state)
   const debts = Object.fromEntries(Object.entries(inheritedDebts).filter(([, { until }]) => !reached(until, draft.now)))
   for (const { operation, leg } of cutLegs(draft.state)) {
     const heldMs = leg.offConfirmedAt === undefined ? 0 : sinceMs(draft.state, leg.offConfirmedAt, draft.now)
-    // The former leader needs a lease to notice, and one command each to look and to switch.
+    // The former leader needs one lease period to notice, then one command to read the outlet and one to switch it.
     const leftMs = Math.max(0, operation.holdMs - heldMs) + leaseMs + 2 * slowestMs(draft, leg)
     debts[outletKey(leg.ref)] = { operation: operation.id, until: later(draft.now, leftMs) }
   }
@@ -36,7 +36,7 @@ export function inherit(draft: Draft, { name, from, leaseMs }: Takeover): void {
   else draft.report('pair-failover', `${name} has taken over from ${from}.${carries}`)
 }
 
-/** The outlets that a cycle may have turned off. */
+/** Returns the outlets that a running power cycle may have turned off. */
 export function cutLegs(state: State): { operation: PowerOperation; leg: Leg }[] {
   return Object.values(state.intents)
     .filter(({ kind }) => kind === 'cycle')
@@ -45,7 +45,10 @@ export function cutLegs(state: State): { operation: PowerOperation; leg: Leg }[]
     )
 }
 
-/** One from before the other's OFF would pass for somebody having turned the outlet on again. */
+/**
+ * Discards an outlet's reading, because one from before the former leader's OFF would look as if the outlet had been
+ * turned back on.
+ */
 function forgetReading(draft: Draft, { ref }: Leg): void {
   const device = draft.state.devicesNow[ref.device]
   if (device === undefined) return
@@ -53,7 +56,10 @@ function forgetReading(draft: Draft, { ref }: Leg): void {
   draft.put('devicesNow', ref.device, { ...device, readings })
 }
 
-/** Unlike a process that has ended, a former leader may still be about to send the OFF that etcd allowed last. */
+/**
+ * Extends the time in which an OFF may take effect. Unlike a process that has exited, a former leader may still send
+ * the last OFF that etcd allowed.
+ */
 export function extendLanding(draft: Draft): void {
   const leavesMs = draft.state.policy.offLeavesWithinMs ?? OFF_LEAVES_WITHIN_MS
   for (const { id, legs } of Object.values(draft.state.intents)) {

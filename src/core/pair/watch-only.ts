@@ -17,11 +17,17 @@ import { type At, later, reached } from '../time.ts'
 import { watchUnits } from '../ups/battery/units.ts'
 import { isShared, LOCAL_ALERTS } from './rows.ts'
 
-/** Events that rest on what this instance sees. Others rest on rows that only the leader writes, and would repeat. */
+/**
+ * Matches the events that are based on this instance's own observations. Other events would repeat, because they depend
+ * on rows that only the leader writes.
+ */
 const SEEN_HERE = /^(?:host-|probe-|self-isolated|power-device-|high-power|watchdog-|store-|configuration-)/
 const SHARED_ALERTS = Object.keys(OWN_ALERTS).filter((name) => !LOCAL_ALERTS.has(name))
 
-/** The decision of an instance that does not lead. It has no effect but the refusal of an order. */
+/**
+ * Makes the decision of an instance that is not the leader. Its only possible effect is to refuse an operator's
+ * request.
+ */
 export function watchOnly(state: State, input: Input, now: At): Decision {
   const draft = new Draft(state, now)
   const { pair } = roundOf(state)
@@ -63,7 +69,7 @@ function observeOnly(draft: Draft, input: Input, isDetached: boolean): void {
   )
 }
 
-/** The usual alerts, on a state that holds nothing but this instance's own. */
+/** Evaluates the alerts on a reduced state that contains only this instance's own data. */
 function announceLocal(draft: Draft, input: Input): void {
   const { policy, alerts, roundNow } = draft.state
   const disabledAlerts = [...SHARED_ALERTS, ...(policy.disabledAlerts ?? [])]
@@ -84,7 +90,10 @@ function announceLocal(draft: Draft, input: Input): void {
   if (wakeAt !== undefined) draft.wakeBy(wakeAt)
 }
 
-/** Nobody may be left to notify, so this instance does. What it writes for that is discarded when it finds a leader. */
+/**
+ * Evaluates all alerts, because no other instance may be left to notify. The resulting rows are discarded once a leader
+ * is found.
+ */
 function announceAll(draft: Draft, before: State, input: Input): void {
   const { ups } = draft.state.policy
   if (ups !== undefined) watchUnits(draft, ups)
@@ -94,7 +103,10 @@ function announceAll(draft: Draft, before: State, input: Input): void {
   announce(draft, before, input)
 }
 
-/** A cycle that this instance cannot move on is over once its outlets are seen on, and calls a person if they are not. */
+/**
+ * Tracks a power cycle that this instance cannot advance. It ends once its outlets read as on, and raises an alert if
+ * they do not.
+ */
 function followOperation(draft: Draft, operation: PowerOperation): void {
   const { id, legs, barrier, mustBeOnBy } = operation
   if (operation.kind !== 'cycle') return

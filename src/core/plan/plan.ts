@@ -11,16 +11,16 @@ import type { Effect, Event, State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import type { Situation } from './situation.ts'
 
-/** What the watchdog would do in a situation, and why: the same code that decides on real machines, without effects. */
+/** A preview of what the watchdog would do and why. It comes from the real decision code, but no effects are run. */
 export type Plan = {
   readonly at: At
   readonly mode: 'dry-run' | 'act'
   readonly hosts: readonly HostPlan[]
-  /** What would be reported in the next step. */
+  /** The events that the next step would report. */
   readonly tells: readonly Event[]
-  /** What would be done after it, as sentences. */
+  /** Descriptions of the effects that would run after the next step. */
   readonly does: readonly string[]
-  /** Milliseconds until it would look again by itself; undefined where it waits for the next round. */
+  /** Milliseconds until the next scheduled decision, or undefined if it would wait for the next round. */
   readonly againInMs?: number
 }
 
@@ -28,12 +28,12 @@ export type HostPlan = {
   readonly host: string
   readonly verdict: Verdict
   readonly sentence: string
-  /** Why its power is not cut; only of hosts that are not healthy. */
+  /** The guards that block a power cycle. The list is empty for a healthy host. */
   readonly refusals: readonly Hold<GuardCode>[]
   readonly next: Explanation['next']
 }
 
-/** Decides as if the situation were now. Nothing is changed and nothing is sent. */
+/** Runs one decision on a saved state, without changing or sending anything. */
 export function planSituation({ state, at }: Situation): Plan {
   const decision = decide(state, { kind: 'wake' }, at)
   const againInMs = decision.wakeAt === undefined ? undefined : elapsedMs(at, decision.wakeAt)

@@ -5,8 +5,8 @@ export const SITUATION_FORMAT = 'proxmox-watchdog-situation'
 export const SITUATION_VERSION = 1
 
 /**
- * Everything that a decision is made from, at one moment: what `state export` writes and `plan FILE` reads, so that a
- * strange night becomes a test case. Holds no secret, since the state holds none.
+ * A snapshot of all inputs of a decision. `state export` writes it and `plan FILE` reads it, so that an incident can
+ * become a test case. It contains no secrets, because the state has none.
  */
 export type Situation = {
   readonly format: typeof SITUATION_FORMAT

@@ -18,17 +18,17 @@ import { levelFor } from './level.ts'
 import { deviceOf, offByUs } from './outlets.ts'
 import { describeRequest, endRequest, winnerOf } from './requests.ts'
 
-/** Targets that are bare outlets carry this before `DEVICE/OUTLET`. */
+/** The prefix before `DEVICE/OUTLET` in a target that is an outlet rather than a host. */
 export const OUTLET = 'outlet:'
 
-/** The start of a sentence: `Outlet strip/1 of pve2 is`, `Outlets a/1 and b/1 of pve2 are`. A bare outlet is named once. */
+/** Returns the start of a message, such as `Outlet strip/1 of pve2 is` or `Outlets a/1 and b/1 of pve2 are`. */
 export function outletsAre({ target, legs }: PowerOperation): string {
   const keys = list(legs.map(({ ref }) => outletKey(ref)))
   const of = target.startsWith(OUTLET) ? '' : ` of ${target}`
   return legs.length === 1 ? `Outlet ${keys}${of} is` : `Outlets ${keys}${of} are`
 }
 
-/** For each target with a request: the winning request starts or changes its power operation. */
+/** Starts or changes the power operation of each target according to its highest-priority request. */
 export function arbitrate(draft: Draft): void {
   const requested = requestedTargets(draft.state.claims)
   const operated = operationsByTarget(draft.state.intents)
@@ -55,7 +55,7 @@ export function arbitrateTarget(draft: Draft, target: string): void {
   begin(draft, winner)
 }
 
-/** A live operation follows the request that counts now, but never leaves a host half way. */
+/** Adapts a running operation to the request that now has priority, without leaving the host partly switched. */
 function steer(draft: Draft, operation: PowerOperation, winner: PowerRequest | undefined): void {
   if (winner?.id === operation.claim.id) return
   const own = draft.state.claims[operation.claim.id]
@@ -73,13 +73,15 @@ function endEarly(draft: Draft, operation: PowerOperation, code: string, sentenc
   if (operation.aborted === undefined) draft.put('intents', operation.id, { ...operation, aborted: { code, sentence } })
 }
 
-/** The stronger request replaces what comes next; what was already done to the outlets stays known. */
+/**
+ * Converts an operation to serve a higher-priority request, keeping the record of what was already done to the outlets.
+ */
 function convert(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', request: PowerRequest): void {
   if (kind === 'off' && subjectOf(draft.state, operation.target)?.mappingHash !== operation.mappingHash) {
-    // These outlets are not the target's any more: they end on, and a power operation of its own turns the right ones off.
+    // These outlets no longer belong to the target. They are turned on, and a new operation turns the right ones off.
     return endEarly(draft, operation, 'outranked', describeRequest(request))
   }
-  // A request to cycle is used once: what has taken its place does not hand back to it.
+  // A cycle request is used only once, so it must not resume when the request that replaced it ends.
   if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)
   const backToOff = kind === 'off' && (operation.barrier === 'all-on' || operation.barrier === 'stuck')
   draft.put('intents', operation.id, {
@@ -100,7 +102,7 @@ function convert(draft: Draft, operation: PowerOperation, kind: 'off' | 'on', re
       const restart = { ...leg, identityOk: undefined, attempts: 0, nextAt: undefined }
       if (kind === 'on') return { ...restart, step: 'turning-on' }
       if (backToOff) return { ...restart, step: 'turning-off', offMayLandUntil: undefined }
-      // An OFF that is to last has no use for the timer inside the device.
+      // A lasting OFF does not need the device's timer.
       return leg.step === 'arming' ? { ...leg, step: 'turning-off', attempts: 0, nextAt: undefined } : leg
     }),
   })
@@ -122,7 +124,7 @@ export function hostOf(state: State, target: string): HostPolicy | undefined {
   return policyIndex(state.policy).host(target)
 }
 
-/** What the guards are asked about: a host, or a bare outlet in the shape of a host without probes. */
+/** Returns the host that the guards are checked against. A bare outlet is represented as a host without probes. */
 export function subjectOf(state: State, target: string): HostPolicy | undefined {
   if (!target.startsWith(OUTLET)) return hostOf(state, target)
   return {
@@ -143,7 +145,7 @@ function isOff(state: State, request: PowerRequest): boolean {
   return offByUs(state.outlets).some(({ offOnPurpose }) => offOnPurpose?.claim === request.id)
 }
 
-/** Writes the operation down. Nothing is sent to a device in this step. */
+/** Records a new power operation. Nothing is sent to a device in this step. */
 function begin(draft: Draft, request: PowerRequest): void {
   const subject = subjectOf(draft.state, request.target)
   const level = subject === undefined ? 0 : (levelFor(draft.state, subject, 0, request.purpose) ?? 0)
@@ -157,7 +159,7 @@ function begin(draft: Draft, request: PowerRequest): void {
   createOperation(draft, request, level, refs)
 }
 
-/** What is known to be off of a target's power, by us on purpose or by a person: that is what an ON is about. */
+/** Returns the target's outlets that are known to be off, on request or by hand. An ON switches these. */
 function offOutlets(state: State, target: string, subject: HostPolicy | undefined): DeviceRef[] {
   const own = new Set(subject?.levels.flat().map(outletKey))
   return Object.values(state.outlets)
@@ -216,7 +218,7 @@ export function createOperation(
   return operation
 }
 
-/** Who has a dead host cycled does not mean the one that came back a moment before the OFF. */
+/** An operator who requests a cycle of a dead host would not want it if the host came back just before the OFF. */
 function seemsDead(draft: Draft, target: string): boolean {
   const seen = draft.state.hostsNow[target]
   if (seen?.verdict !== 'down') return false
@@ -230,7 +232,7 @@ function newLeg(draft: Draft, { goal }: PowerRequest, ref: DeviceRef): Leg {
   return { ref, step: goal === 'on' ? 'turning-on' : 'planned', attempts: 0, ...timer }
 }
 
-/** What one of our requests turned off on purpose is turned on again once that request is gone. */
+/** Turns outlets back on once the request that kept them off has ended. */
 function returnWhatIsOff(draft: Draft): void {
   for (const outlet of offByUs(draft.state.outlets)) {
     const off = outlet.offOnPurpose
@@ -266,5 +268,5 @@ function orphan(draft: Draft, key: string, by: string): void {
   )
 }
 
-/** A request to turn on is fulfilled by its operation, which retries for ever; the request itself need not live as long. */
+/** The lifetime of a request to turn on. It can expire safely, because its operation retries indefinitely. */
 export const ON_REQUEST_MS = 3_600_000

@@ -6,15 +6,16 @@ import type { State } from '../state/types.ts'
 import { OUTLET } from './arbiter.ts'
 import { offOnPurposeIn } from './outlets.ts'
 
-/**
- * Somebody has taken the host into their hands: maintenance, an update, an OFF on request, or the plan for power failures.
- */
+/** Reports whether maintenance, an update, a requested OFF or the power failure plan has taken over the host. */
 export function isInHands(state: State, host: HostPolicy): boolean {
   const takenBy = takenOverIn(state.claims)
   return (takenBy !== undefined && isTakenOver(host, takenBy)) || offOnPurposeIn(state)(host)
 }
 
-/** Targets that somebody other than recovery wants off, or has taken over. A pause is no reason to withhold alerts. */
+/**
+ * The targets that a request other than recovery has taken over or wants off. Pauses are excluded, because they do not
+ * suppress alerts.
+ */
 const takenOverIn = derived((requests: State['claims']): ReadonlySet<string> | undefined => {
   const targets = new Set<string>()
   for (const request of requestsIn(requests)) {

@@ -6,8 +6,8 @@ import type { State } from '../state/types.ts'
 import { offOnPurposeIn } from './outlets.ts'
 
 /**
- * Hosts whose silence says nothing, since it is known why: without power on request or by somebody's hand, or shut down in
- * good order. The question is for many hosts: the outlets are gone through once.
+ * Returns a predicate for hosts that are known to be off: on request, by hand, or after a clean shutdown. The outlets
+ * are scanned once, so it is cheap to call for many hosts.
  */
 export function knownOffIn(state: State): (host: HostPolicy) => boolean {
   const isOffOnPurpose = offOnPurposeIn(state)
@@ -18,7 +18,7 @@ export function knownOffIn(state: State): (host: HostPolicy) => boolean {
     peers[host.cluster]?.cleanStops[host.name]?.kind === 'shut-down'
 }
 
-/** One that still has a supply may run. */
+/** All of the host's outlets must be off, because it can run on any one of them. */
 function isOffByPerson(state: State, { levels: [supplies = []] }: HostPolicy): boolean {
   const off = offByPerson(state.outlets)
   return off.size > 0 && supplies.length > 0 && supplies.every((ref) => off.has(outletKey(ref)))

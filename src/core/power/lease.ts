@@ -3,11 +3,11 @@ import type { PowerRequest } from '../state/features/power.ts'
 import { elapsedMs } from '../time.ts'
 import { makeRequest } from './requests.ts'
 
-/** Without a plan that renews it, the lease ends by itself: a plan that was lost does not mute recovery for ever. */
+/** The lease expires unless its plan renews it, so that a lost plan cannot block recovery forever. */
 const TTL_MS = 15 * 60_000
 const RENEW_AFTER_MS = 5 * 60_000
 
-/** Makes a hands-off request that expires, or renews `held` when that is due. To be called with every decision. */
+/** Creates an expiring hands-off request, or renews `held` when that is due. Call it in every decision. */
 export function holdLease(
   draft: Draft,
   held: PowerRequest | undefined,
@@ -19,7 +19,7 @@ export function holdLease(
   draft.wakeIn(RENEW_AFTER_MS)
 }
 
-/** One from another boot is renewed at once: its age is unknown. */
+/** A lease from an earlier boot is renewed at once, because its age is unknown. */
 function isAged({ until }: PowerRequest, { now }: Draft): boolean {
   if (until === 'release' || !('renewedAt' in until)) return true
   return until.renewedAt.bootId !== now.bootId || elapsedMs(until.renewedAt, now) >= RENEW_AFTER_MS

@@ -4,7 +4,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { type OutletDoubt, outletDoubt } from './outlet-doubts.ts'
 
-/** The levels from `from` on whose devices all answered when they were last asked. */
+/** Returns the levels, starting at `from`, whose devices all responded to their last poll. */
 export function answeringLevels(state: State, host: HostPolicy, from: number): number[] {
   const answering: number[] = []
   for (let level = from; level < host.levels.length; level += 1) {
@@ -13,12 +13,15 @@ export function answeringLevels(state: State, host: HostPolicy, from: number): n
   return answering
 }
 
-/** The first of them whose outlets nothing speaks against; undefined where there is none. */
+/** Returns the first reachable level that has no doubtful outlet, or undefined if there is none. */
 export function levelFor(state: State, host: HostPolicy, from: number, purpose: Purpose): number | undefined {
   return answeringLevels(state, host, from).find((level) => doubtOfLevel(state, host, level, purpose) === undefined)
 }
 
-/** A person may have followed the cable: a name alone never stands against their order. */
+/**
+ * Returns a reason to distrust the outlets of a level. A name mismatch does not block an operator, who may have checked
+ * the cable.
+ */
 export function doubtOfLevel(state: State, host: HostPolicy, level: number, purpose: Purpose): OutletDoubt | undefined {
   for (const ref of host.levels[level] ?? []) {
     const doubt = outletDoubt(state, host, ref)

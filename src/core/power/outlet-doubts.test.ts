@@ -10,7 +10,7 @@ import { hostsCalled, type OutletFacts, outletDoubts } from './outlet-doubts.ts'
 const at = (monoMs: number) => ({ wallMs: 1_000_000 + monoMs, bootId: 'boot', monoMs })
 const [MODEL] = POLICY.hosts as [HostPolicy]
 
-/** Hosts by name, each with its outlets as `DEVICE/OUTLET`. */
+/** Builds a policy from host names and their outlets, given as `DEVICE/OUTLET`. */
 function policyOf(hosts: Readonly<Record<string, readonly string[]>>): Policy {
   const refs = (keys: readonly string[]) =>
     keys.map((key) => ({ device: key.split('/')[0] ?? '', outlet: key.split('/')[1] ?? '' }))
@@ -31,7 +31,7 @@ function doubts(hosts: Parameters<typeof policyOf>[0], pins: readonly Pin[], rec
   return facts.policy.hosts.flatMap((host) => outletDoubts(facts, host)).map(({ sentence }) => sentence)
 }
 
-describe('the hosts that the name of an outlet speaks of', () => {
+describe('hostsCalled', () => {
   const names = ['pve1', 'pve2', 'pve10', 'nas', 'nas-backup', 'node3.home.lan', 'Büro', '7', '192.168.1.9']
   const policy = policyOf(Object.fromEntries(names.map((name) => [name, []])))
   test.each([
@@ -52,15 +52,15 @@ describe('the hosts that the name of an outlet speaks of', () => {
     ['Plug 7', []],
     ['TP-LINK_Smart Plug_ABCD', []],
     ['', []],
-  ])('%j', (alias, hosts) => {
+  ])('the outlet name %j is matched to the expected hosts', (alias, hosts) => {
     expect(hostsCalled(policy, alias)).toEqual(hosts)
   })
 })
 
-describe('what speaks against a configured outlet', () => {
+describe('conflicts of a configured outlet', () => {
   const strip = pin('strip', ['pve1', 'pve2', 'pve3', 'unused', 'nas', 'pve4'])
 
-  test('outlets that were counted from 1: another host, nobody, and none at all', () => {
+  test('outlets numbered from 1 by mistake are reported as another host’s, unnamed or missing', () => {
     const hosts = { pve1: ['strip/1'], pve2: ['strip/2'], pve3: ['strip/3'], pve4: ['strip/6'] }
     expect(doubts(hosts, [strip])).toEqual([
       'Outlet strip/1 is called “pve2” on the device but is configured for pve1; outlets count from 0, and “pve1” is strip/0.',
@@ -70,14 +70,14 @@ describe('what speaks against a configured outlet', () => {
     ])
   })
 
-  test('nothing where the names agree, say nothing, or were never heard', () => {
+  test('an outlet has no conflict if its name matches, names no host, or was never read', () => {
     const hosts = { pve1: ['strip/0'], pve2: ['strip/1'] }
     expect(doubts(hosts, [strip])).toEqual([])
     expect(doubts(hosts, [pin('strip', ['Plug 1', 'Plug 2'])])).toEqual([])
     expect(doubts(hosts, [])).toEqual([])
   })
 
-  test('two supplies that bear one name are those of one host, on one strip or on two', () => {
+  test('two outlets with the same name may both power that host, on one strip or on two', () => {
     const rack = pin('rack', ['pve1', 'pve1 ', 'pve2'])
     expect(doubts({ pve1: ['rack/0', 'rack/1'], pve2: ['rack/2'] }, [rack])).toEqual([])
     expect(doubts({ pve1: ['rack/0', 'strip/0'] }, [rack, strip])).toEqual([])
@@ -85,7 +85,7 @@ describe('what speaks against a configured outlet', () => {
     expect(doubts({ pve1: ['rack/0', 'strip/1'], pve2: [] }, [rack, strip])).toHaveLength(1)
   })
 
-  test('nothing against an outlet that has proven itself, but against the one that it is changed to', () => {
+  test('a proven outlet has no conflict, but one that replaces it in the configuration does', () => {
     const records = { pve1: { host: 'pve1', cycleTimes: [], provenOutlets: ['strip/1'] } }
     expect(doubts({ pve1: ['strip/1'], pve2: [] }, [strip], records)).toEqual([])
     expect(doubts({ pve1: ['strip/2'], pve3: [] }, [strip], records)).toHaveLength(1)
@@ -94,7 +94,7 @@ describe('what speaks against a configured outlet', () => {
 
 const step = (state: State, input: Input): State => apply(state, decide(state, input, at(1_000)).changes)
 
-test('a strip that was replaced by a smaller one has none of the outlets of the larger', () => {
+test('after a strip is replaced by a smaller one, its extra outlets are forgotten', () => {
   const read = (deviceId: string, count: number): Input => {
     const readings = Array.from({ length: count }, (_, outlet) => {
       return [`${outlet}`, { state: 'on' as const, alias: `Plug ${outlet + 1}`, at: at(1_000) }] as const
@@ -113,7 +113,7 @@ test('a strip that was replaced by a smaller one has none of the outlets of the 
   expect(Object.keys(state.devicesNow.strip?.readings ?? {})).toEqual(['0', '1', '2'])
 })
 
-describe('a state from before outlets had to prove themselves', () => {
+describe('migrating a state from before proven outlets were stored', () => {
   const outage = { id: 'outage-1', startedAt: at(-5_000), verdict: 'down' as const, cycles: 1, wouldCycles: 0 }
   const suspect = { at: at(0), sentence: 'In doubt.' }
   test.each<[string, Partial<HostRecord>, boolean]>([
@@ -131,7 +131,7 @@ describe('a state from before outlets had to prove themselves', () => {
     const started: Input = { kind: 'started', breadcrumbs: [] }
     const state = step(initialState(stored, POLICY, at(0)), started)
     expect(outletDoubts(state, MODEL)).toHaveLength(trusted ? 0 : 1)
-    // What is proven from now on is noted: cycles alone count no more.
+    // After the migration, earlier cycles no longer count as proof.
     const later = step({ ...state, hosts: { pve1: { host: 'pve1', cycleTimes: [at(0)] } } }, started)
     expect(outletDoubts(later, MODEL)).toHaveLength(1)
   })

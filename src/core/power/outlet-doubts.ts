@@ -5,20 +5,20 @@ import type { HostPolicy, Policy } from '../state/policy.ts'
 import { allOutlets, policyIndex } from '../state/policy-index.ts'
 import type { Pin, State } from '../state/types.ts'
 
-/** What the device itself says against the configured outlet of a host. */
+/** A conflict between a host's configured outlet and what the device reports. */
 export type OutletDoubt = {
   readonly code: 'outlet-missing' | 'outlet-name-mismatch'
   readonly ref: DeviceRef
   readonly sentence: string
 }
 
-/** What is asked: who is configured, what the devices call their outlets, and what was proven all the same. */
+/**
+ * The inputs of the check: the configured hosts, the outlet names on the devices, and the outlets that are already
+ * proven.
+ */
 export type OutletFacts = Pick<State, 'policy' | 'pins' | 'hosts'>
 
-/**
- * What speaks against each outlet of a host, or those on one device; none where its devices agree, were never heard, or
- * call it nothing.
- */
+/** Returns the conflicts of a host's outlets, optionally on one device only. A device that was never read has none. */
 export function outletDoubts(facts: OutletFacts, host: HostPolicy, device?: string): OutletDoubt[] {
   const doubts: OutletDoubt[] = []
   for (const level of host.levels) {
@@ -44,7 +44,10 @@ export function outletDoubt(facts: OutletFacts, host: HostPolicy, ref: DeviceRef
   return sentence === undefined ? undefined : { code: 'outlet-name-mismatch', ref, sentence }
 }
 
-/** Its outlet bears another host's name; or a name that says nothing, while another outlet bears this host's. */
+/**
+ * Describes a name conflict: the outlet has another host's name, or it names no host while another outlet has this
+ * host's name.
+ */
 function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRef): string | undefined {
   const named = hostsByOutlet(policy, pin)
   if (named.size === 0) return undefined
@@ -66,7 +69,7 @@ function contradiction(policy: Policy, pin: Pin, host: HostPolicy, ref: DeviceRe
   return `Outlet ${outletKey(ref)} is configured for ${host.name}, but another outlet has that name on the device${hint}.`
 }
 
-/** The labels printed on a strip begin with 1: whoever copied them learns why nothing fits. */
+/** Returns a hint if the device numbers its outlets from 0, because the labels printed on a strip start at 1. */
 function countedFrom0({ aliases, outlets }: Pin): string[] {
   return outlets?.includes('0') === true || aliases['0'] !== undefined ? ['outlets count from 0'] : []
 }
@@ -77,7 +80,9 @@ function spanOf(outlets: readonly string[]): string {
   return `outlets ${inARow ? `${outlets[0]} to ${outlets.at(-1)}` : outlets.join(', ')}`
 }
 
-/** Reports what speaks against the outlets of all hosts, or only what did not before `pin` became what it is. */
+/**
+ * Reports the outlet conflicts of all hosts. With `since`, it reports only those that are new since that earlier pin.
+ */
 export function reportOutletDoubts(
   draft: Draft,
   since?: { readonly device: string; readonly pin: Pin | undefined },
@@ -99,7 +104,10 @@ export function remedyFor(code: OutletDoubt['code'], host: string): string {
   return `${host} is not power-cycled automatically through this outlet until that is resolved: correct \`outlet\` in the configuration, or the name on the device, or run proxmox-watchdog outlets verify ${host}.`
 }
 
-/** Names as runs of letters and numbers: `PVE-02 server` is `pve 2 server`. Proxmox VE and PVE are one word. */
+/**
+ * Splits a name into runs of letters and digits, so `PVE-02 server` becomes `pve 2 server`. "Proxmox VE" is treated as
+ * "PVE".
+ */
 function wordsOf(text: string): string[] {
   const plain = text.normalize('NFKC').toLowerCase()
   const short = plain.includes('proxmox') ? plain.replaceAll(/proxmox(?:[\s_-]*ve(?!\p{L}))?/gu, 'pve') : plain
@@ -110,7 +118,7 @@ function wordsOf(text: string): string[] {
 const isNumber = (word: string | undefined) => word !== undefined && /^\p{N}/u.test(word)
 
 type Index = {
-  /** Hosts by the words of their names, joined by a space. */
+  /** Host names, indexed by their normalized words joined with spaces. */
   readonly byWords: ReadonlyMap<string, readonly string[]>
   readonly maxWords: number
 }
@@ -119,7 +127,7 @@ const indexOf = memoized((policy: Policy): Index => {
   const byWords = new Map<string, string[]>()
   let maxWords = 0
   for (const { name } of policy.hosts) {
-    // Nobody prints a whole domain on a strip.
+    // The short name is indexed too, because outlet names rarely include the domain.
     for (const form of name.includes('.') ? [name, name.slice(0, name.indexOf('.'))] : [name]) {
       const words = wordsOf(form)
       const key = words.join(' ')
@@ -133,14 +141,14 @@ const indexOf = memoized((policy: Policy): Index => {
   return { byWords, maxWords }
 })
 
-/** The hosts that the name of an outlet speaks of: the longest names that fit, so that `pve10` is never `pve1`. */
+/** Returns the hosts that an outlet's name refers to. The longest match wins, so `pve10` never matches `pve1`. */
 export function hostsCalled(policy: Policy, alias: string): string[] {
   const { byWords, maxWords } = indexOf(policy)
   const words = wordsOf(alias)
   const found: string[] = []
   for (let from = 0; from < words.length; from += 1) {
     for (let to = Math.min(words.length, from + maxWords); to > from; to -= 1) {
-      // `nas 2` is another machine than `nas`.
+      // `nas 2` is a different machine from `nas`.
       if (!isNumber(words[to - 1]) && isNumber(words[to])) continue
       const hosts = byWords.get(words.slice(from, to).join(' '))
       if (hosts === undefined) continue
@@ -152,12 +160,12 @@ export function hostsCalled(policy: Policy, alias: string): string[] {
   return found
 }
 
-/** A policy and a pin never change: what is found in one is kept for as long as it is in force. */
+/** Policies and pins are immutable, so the result is cached for each pair of them. */
 const tables = new WeakMap<Pin, { readonly policy: Policy; readonly table: ReadonlyMap<string, readonly string[]> }>()
 
 const NO_NAMES: ReadonlyMap<string, readonly string[]> = new Map()
 
-/** Only outlets whose names speak of hosts. */
+/** Maps each outlet to the hosts that its name refers to. Outlets that name no host are omitted. */
 function hostsByOutlet(policy: Policy, pin: Pin): ReadonlyMap<string, readonly string[]> {
   const known = tables.get(pin)
   if (known?.policy === policy) return known.table

@@ -54,7 +54,7 @@ export function tripOf(reading: Reading | undefined): string | undefined {
   return reading?.faults?.find(({ kind }) => kind === 'tripped')?.cause
 }
 
-/** Says who turned off an outlet that the watchdog did not, such as `by someone else`. */
+/** Describes who turned off an outlet that the watchdog did not turn off, such as `by someone else`. */
 export function turnedOffBy(record: Pick<OutletRecord, 'tripped'> | undefined): string {
   return record?.tripped === undefined ? 'by someone else' : `by the protection of its device (${record.tripped})`
 }

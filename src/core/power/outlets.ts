@@ -14,13 +14,16 @@ import { hostsCalled, reportOutletDoubts } from './outlet-doubts.ts'
 import { observeFaults, tripOf, turnedOffBy } from './outlet-faults.ts'
 import { endRequest } from './requests.ts'
 
-/** How long an outlet must draw too much before it is reported. */
+/** The time for which an outlet must exceed its power limit before that is reported. */
 const HIGH_POWER_AFTER_MS = 300_000
-/** Failures in a row before a device is called unreachable aloud; refused credentials are reported at once. */
+/**
+ * The number of consecutive failures before a device is reported as unreachable. Refused credentials are reported at
+ * once.
+ */
 const REPORT_AFTER_FAILURES = 2
-/** Less than this is nothing: meters show a few tenths of a watt at no load. */
+/** Readings below this count as zero, because meters show a few tenths of a watt without a load. */
 const NOTHING_WATTS = 1
-/** Meters do not say when they measured, and some are refreshed only every few minutes. */
+/** The maximum assumed age of a meter reading. Meters give no timestamp, and some refresh only every few minutes. */
 const METER_LAG_MS = 15 * 60_000
 
 export function deviceOf(state: State, device: string): DevicePolicy | undefined {
@@ -45,14 +48,14 @@ export function deviceNowOf(draft: Draft, device: string): DeviceNow {
   )
 }
 
-/** Whether a host is without power because somebody ordered that through us. */
+/** Reports whether the watchdog has turned a host off on request. */
 export function offOnPurpose(state: State, host: HostPolicy): boolean {
   return isOffByUs(offTargets(state.outlets), host)
 }
 
 const isNot = () => false
 
-/** The same question for many hosts, and whether the plan for power failures has taken them down. */
+/** Returns a predicate for hosts that are off on request or were shut down by the power failure plan. */
 export function offOnPurposeIn(state: State): (host: HostPolicy) => boolean {
   const off = offTargets(state.outlets)
   const down = downByPlan(state)
@@ -60,12 +63,12 @@ export function offOnPurposeIn(state: State): (host: HostPolicy) => boolean {
   return (host) => down?.has(host.name) === true || isOffByUs(off, host)
 }
 
-/** Outlets that we have turned off on somebody's order, and keep off. */
+/** Returns the outlets that the watchdog keeps off on request. */
 export const offByUs = derived((outlets: State['outlets']): readonly OutletRecord[] => {
   return Object.values(outlets).filter(({ offOnPurpose }) => offOnPurpose !== undefined)
 })
 
-/** Who they were turned off for, and their keys; undefined where there are none. */
+/** Returns the targets and keys of the outlets that are off on request, or undefined if there are none. */
 const offTargets = derived((outlets: State['outlets']) => {
   const off = offByUs(outlets)
   if (off.length === 0) return undefined
@@ -78,7 +81,7 @@ function isOffByUs(off: ReturnType<typeof offTargets>, { name, levels }: HostPol
   return off.targets.has(name) || levels.some((level) => level.some((ref) => off.keys.has(outletKey(ref))))
 }
 
-/** Whether a power operation is at work on an outlet. */
+/** Reports whether a power operation is switching the outlet. */
 export function isBeingSwitched(state: State, key: string): boolean {
   return switchedOutlets(state.intents).has(key)
 }
@@ -87,7 +90,7 @@ const switchedOutlets = derived((operations: State['intents']) => {
   return new Set(operationsIn(operations).flatMap(({ legs }) => legs.map(({ ref }) => outletKey(ref))))
 })
 
-/** Takes in a look at a whole device: its identity, and what each outlet does. */
+/** Records a successful poll of a power device: its identity and the state of each outlet. */
 export function observeDevice(
   draft: Draft,
   { device, identity, readings: taken, areAll = false }: Extract<Input, { kind: 'device-read' }>,
@@ -97,7 +100,7 @@ export function observeDevice(
     draft.report('power-device-back', `The power device ${device} answers again.`, { device })
   }
   const identityOk = identity === undefined ? before.identityOk : checkIdentity(draft, device, identity, taken, areAll)
-  // What another device says of its outlets is nothing about ours.
+  // Readings from a device with the wrong identity are ignored.
   const readings = identityOk === false ? {} : newerThan(before.readings, taken)
   const known = areAll && identityOk !== false ? onlyOf(taken, before, readings) : { ...before.readings, ...readings }
   draft.put('devicesNow', device, {
@@ -118,7 +121,7 @@ export function observeDevice(
     observeMapping(draft, host, device, before, readings)
 }
 
-/** A device that was replaced by a smaller one keeps nothing of what the larger one had. */
+/** Keeps only the outlets in the latest poll, in case the device was replaced by one with fewer outlets. */
 function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fresh: Readonly<Record<string, Reading>>) {
   if (fresh === taken) return taken
   return Object.fromEntries(
@@ -126,7 +129,7 @@ function onlyOf(taken: Readonly<Record<string, Reading>>, before: DeviceNow, fre
   )
 }
 
-/** A look that was overtaken by a command's own reading says nothing new: it is older. */
+/** Drops polled readings that are older than the reading from a command. */
 function newerThan(
   known: Readonly<Record<string, Reading>>,
   taken: Readonly<Record<string, Reading>>,
@@ -157,7 +160,7 @@ export function observeDeviceFailure(draft: Draft, device: string, code: string,
   })
 }
 
-/** Pins what is seen first; true where it is what was pinned. */
+/** Pins the identity on first contact, and reports whether the device matches its pin. */
 export function checkIdentity(
   draft: Draft,
   device: string,
@@ -202,7 +205,10 @@ function aliasesOf(readings: Readonly<Record<string, Reading>>): Record<string, 
   return aliases
 }
 
-/** A renamed outlet may be a moved plug: its host's mapping is not trusted until that is verified. */
+/**
+ * Stores the outlet names. A renamed outlet may mean that a plug was moved, so its host's mapping has to be verified
+ * again.
+ */
 function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<string, Reading>>): void {
   const fresh: Record<string, string> = {}
   for (const [outlet, { alias }] of Object.entries(readings)) {
@@ -213,7 +219,7 @@ function rememberAliases(draft: Draft, pin: Pin, readings: Readonly<Record<strin
     const ref = { device: pin.device, outlet }
     const called = hostsCalled(draft.state.policy, alias)
     for (const host of hostsOn(draft.state, ref)) {
-      // Whoever gives an outlet the name of its host says that the configuration is right.
+      // Renaming an outlet after its host confirms the configuration.
       if (called.includes(host.name)) continue
       suspectMapping(
         draft,
@@ -254,11 +260,11 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   const wasOff = before.offOnPurpose !== undefined || before.personOffSince !== undefined
   if (reading.state === 'on') draft.put('outlets', key, { key, lastState: 'on', timerUntil: before.timerUntil })
   const tripped = tripOf(reading)
-  // The device may name the cause later than it reports the state.
+  // The device may report the cause later than the state.
   if (reading.state === 'off' && before.personOffSince !== undefined && before.tripped === undefined && tripped) {
     draft.put('outlets', key, { ...before, tripped })
   }
-  // Only a change is news.
+  // Only a change of state is reported.
   if (wasOff === (reading.state === 'off')) return
   const about = { device: ref.device, outlet: ref.outlet, host: hostsOn(draft.state, ref)[0]?.name }
   if (reading.state === 'off') {
@@ -287,14 +293,14 @@ function observeSwitch(draft: Draft, ref: DeviceRef, reading: Reading): void {
   }
 }
 
-/** Whoever switched it on: what it feeds boots now. */
+/** Starts the boot grace of the hosts on an outlet that was turned on by hand. */
 function letBoot(draft: Draft, ref: DeviceRef): void {
   for (const { name, bootGraceMs } of hostsOn(draft.state, ref)) {
     draft.putRecord(name, { bootGraceUntil: later(draft.now, bootGraceMs) })
   }
 }
 
-/** A host that answers between two readings that say it has no power is not on that outlet. */
+/** Marks the mapping as suspect if the host replied between two readings that show its outlet without power. */
 function observeMapping(
   draft: Draft,
   host: HostPolicy,
@@ -318,8 +324,8 @@ function observeMapping(
 }
 
 /**
- * Whether a meter may still show what it measured before the host was switched on or started. Waiting is harmless: a wrong
- * outlet that draws nothing feeds no other machine.
+ * Reports whether a meter may still show a value from before the host started. Waiting is harmless, because a wrong
+ * outlet that draws nothing powers no other machine.
  */
 function meterMayLag({ state, now }: Draft, { name }: HostPolicy): boolean {
   const { bootGraceUntil, backAt, outage } = recordOf(state, name)

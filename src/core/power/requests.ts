@@ -6,7 +6,7 @@ import { sinceStartMs } from '../state/since.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later, reached } from '../time.ts'
 
-/** When a request ends by itself; undefined where only its owner ends it. */
+/** Returns when a request expires, or undefined if only its owner can end it. */
 export function endOf(until: Until): At | undefined {
   if (until === 'release') return undefined
   return 'at' in until ? until.at : later(until.renewedAt, until.ttlMs)
@@ -17,7 +17,7 @@ export function requestsOn(state: State, target: string): readonly PowerRequest[
   return byTarget.get(target) ?? onAll
 }
 
-/** The requests on each target, those on all targets among them, in their order. */
+/** Indexes the requests by target, in order. Requests for all hosts are included under every target. */
 const requestsByTarget = derived((requests: State['claims']) => {
   const byTarget = new Map<string, PowerRequest[]>()
   const onAll: PowerRequest[] = []
@@ -34,14 +34,14 @@ const requestsByTarget = derived((requests: State['claims']) => {
   return { byTarget, onAll }
 })
 
-/** The request that keeps `purpose` from the target, if any. */
+/** Returns the request that blocks `purpose` on the target, if there is one. */
 export function blockerOf(state: State, target: string, purpose: Purpose): PowerRequest | undefined {
   return requestsOn(state, target).find((request) => request.blocks.includes(purpose))
 }
 
 /**
- * The request that counts for a target: of those that nobody blocks, the one with the strongest purpose, and of those the
- * newest. A hands-off request asks for nothing itself; it only blocks.
+ * Returns the effective request for a target: the unblocked one with the highest-priority purpose, and the newest if
+ * several tie. A hands-off request only blocks, so it never wins.
  */
 export function winnerOf(state: State, target: string): PowerRequest | undefined {
   let winner: PowerRequest | undefined
@@ -67,7 +67,7 @@ export function endRequest(draft: Draft, id: string): void {
   if (draft.state.claims[id] !== undefined) draft.put('claims', id, undefined)
 }
 
-/** Ends what has run out, and asks to be woken for what will. */
+/** Ends the expired requests, and schedules a wake-up for the next expiry. */
 export function expireRequests(draft: Draft): void {
   for (const request of requestsIn(draft.state.claims)) {
     const end = endOf(request.until)
@@ -82,8 +82,8 @@ export function expireRequests(draft: Draft): void {
 }
 
 /**
- * From another boot, with a clock that was set back, a request never lasts longer than it was meant to from our own
- * start.
+ * Reports whether a request from an earlier boot has used up its duration since this process started. This guards
+ * against a clock that was set back.
  */
 function outlasted(draft: Draft, request: PowerRequest, end: At): boolean {
   if (end.bootId === draft.now.bootId) return false
@@ -93,7 +93,7 @@ function outlasted(draft: Draft, request: PowerRequest, end: At): boolean {
   return leftMs <= 0
 }
 
-/** A cycle that has begun is carried to its end: its request does not run out on the way. */
+/** Reports whether a power cycle is running for the request, which must not expire in the meantime. */
 function cyclesFor(state: State, request: string): boolean {
   return cyclingRequests(state.intents).has(request)
 }

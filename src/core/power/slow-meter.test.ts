@@ -4,7 +4,7 @@ import { calm, hostNow, stripNow } from '../../../test/faces/situation.ts'
 import { decide } from '../decide.ts'
 import type { HostNow, HostRecord } from '../state/types.ts'
 
-/** pve2 answers between two readings of 0 W. */
+/** Reports whether the mapping becomes suspect when pve2 replies between two readings of 0 W. */
 function isSuspected(record: Partial<HostRecord>, seen: Partial<HostNow> = {}, state: 'on' | 'off' = 'on'): boolean {
   const before = calm({
     hosts: { pve2: { host: 'pve2', cycleTimes: [], ...record } },
@@ -19,25 +19,25 @@ function isSuspected(record: Partial<HostRecord>, seen: Partial<HostNow> = {}, s
   return events.some(({ code }) => code === 'mapping-suspect')
 }
 
-it('0 W proves nothing shortly after the outlet was turned on', () => {
+it('a reading of 0 W is ignored shortly after the outlet was turned on', () => {
   expect(isSuspected({ bootGraceUntil: ago(-MINUTE) })).toBe(false)
   expect(isSuspected({ backAt: ago(5 * MINUTE) })).toBe(false)
 })
 
-it('0 W proves nothing shortly after the host was started by its button', () => {
+it('a reading of 0 W is ignored shortly after the host was started by its button', () => {
   expect(isSuspected({}, { verdictSince: ago(5 * MINUTE) })).toBe(false)
 })
 
-it('0 W shows a wrong outlet once the meter has had time', () => {
+it('a reading of 0 W makes the mapping suspect once the meter has had time to update', () => {
   expect(isSuspected({})).toBe(true)
   expect(isSuspected({ backAt: ago(16 * MINUTE) }, { verdictSince: ago(16 * MINUTE) })).toBe(true)
 })
 
-it('a relay that is off shows a wrong outlet at once', () => {
+it('a relay that is off makes the mapping of a running host suspect at once', () => {
   expect(isSuspected({ backAt: ago(MINUTE) }, {}, 'off')).toBe(true)
 })
 
-it('the first reply after an ON starts the time that the meter is given', () => {
+it('the wait for the meter counts from the host’s first reply after an ON', () => {
   const booting = calm({ hosts: { pve2: { host: 'pve2', cycleTimes: [], bootGraceUntil: ago(-MINUTE) } } })
   expect(decide(booting, { kind: 'wake' }, NOON).state.hosts.pve2).toMatchObject({ backAt: NOON })
 })

@@ -2,8 +2,8 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 
 /**
- * What a host draws, for display. One level counts, since a fallback meters the same power again; the last reading of a
- * device that is not responding does not.
+ * Returns a host's power draw for display. It uses one level only, because a fallback meters the same power, and it
+ * ignores unreachable devices.
  */
 export function hostWatts({ devicesNow }: State, { levels }: HostPolicy): number | undefined {
   for (const level of levels) {

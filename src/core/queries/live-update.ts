@@ -2,7 +2,8 @@ import { derived } from '../state/derived.ts'
 import type { HostUpdate, UpdateRun } from '../state/features/updates.ts'
 import type { State } from '../state/types.ts'
 
-// What the rest of the core asks about updates. The other files here are loaded only where updates are configured.
+// Returns the update that is in progress. These queries are separate because the update code is loaded only if updates
+// are configured.
 
 export function liveRun(state: State): UpdateRun | undefined {
   return liveIn(state.updateRuns)
@@ -10,23 +11,23 @@ export function liveRun(state: State): UpdateRun | undefined {
 
 const liveIn = derived((runs: State['updateRuns']) => Object.values(runs).find(({ ended }) => ended === undefined))
 
-/** The only host that a run may touch. */
+/** Returns the first unfinished host, which is the only one that the run may change. */
 export function currentHost(run: UpdateRun): HostUpdate | undefined {
   return run.hosts.find(({ step }) => step !== 'finished')
 }
 
-/** The run for which dpkg is at work on this host, or may be. */
+/** Returns the run if dpkg may be running on this host. */
 export function installingOn(state: State, host: string): UpdateRun | undefined {
   const run = liveRun(state)
   return run?.hosts.some((each) => each.host === host && each.upgrade?.state === 'running') ? run : undefined
 }
 
-/** It has paused by itself, and a person has to look. */
+/** Reports whether the run has paused itself and needs an operator. */
 export function hasStopped({ paused }: UpdateRun): boolean {
   return paused !== undefined && paused.by === undefined
 }
 
-/** What the run has changed for its current host and not undone yet, as clauses. */
+/** Describes the changes that the run has made for its current host and not yet undone. */
 export function leftovers(run: UpdateRun): readonly string[] {
   const current = currentHost(run)
   if (current === undefined) return []

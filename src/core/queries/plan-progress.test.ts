@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { MINUTE, night } from '../../../test/sim/power/story.ts'
 import { powerPlanAtWork } from './plan-progress.ts'
 
-test('the plan is at work from the first guest that it stops until everything is back', () => {
+test('the power failure plan is active from the first stopped guest until everything is back', () => {
   const site = night()
   const atWork = () => powerPlanAtWork(site.state, 'main') !== undefined
   site.world.mains(false)
@@ -19,7 +19,7 @@ test('the plan is at work from the first guest that it stops until everything is
   expect(atWork()).toBe(false)
 })
 
-test('in dry-run it does nothing, and hides nothing', () => {
+test('in dry-run mode, the power failure plan is not active and suppresses nothing', () => {
   const site = night({ mode: 'dry-run' })
   site.world.mains(false)
   site.run(20 * MINUTE)

@@ -3,22 +3,22 @@ import type { HostProgress, PowerOutage } from '../state/features/ups.ts'
 import type { State } from '../state/types.ts'
 import { liveOutage } from './supply.ts'
 
-/** Nothing more is waited for: it is off, or has had its time. */
+/** Reports whether a host's shutdown is over: it is off, or its deadline has passed. */
 export function isSettled({ step }: HostProgress): boolean {
   return step === 'off' || step === 'not-off'
 }
 
-/** Up, and nothing is wanted of it. */
+/** Reports whether a host is up and the plan has no pending work for it. */
 export function isIdle({ step }: HostProgress): boolean {
   return step === 'running' || step === 'on'
 }
 
-/** It runs the watchdog: it goes last, whatever its stage. */
+/** Reports whether the host runs the watchdog. Such a host shuts down last, regardless of its stage. */
 export function runsWatchdog(state: State, { host }: Pick<HostProgress, 'host'>): boolean {
   return state.policy.hosts.find(({ name }) => name === host)?.runsHere === true
 }
 
-/** Whether the plan for power failures has shut something of a cluster down and not brought it back yet, in a sentence. */
+/** Returns a message if the power failure plan has shut down part of a cluster and has not restored it yet. */
 export function powerPlanAtWork(state: State, cluster: string): string | undefined {
   const outage = liveOutage(state)
   if (outage === undefined || outage.dryRun) return undefined
@@ -28,7 +28,10 @@ export function powerPlanAtWork(state: State, cluster: string): string | undefin
   return isAtWork ? 'A power failure is in progress.' : undefined
 }
 
-/** Whether HA must not be armed in a cluster: the plan may take its quorum away, or is still starting its nodes. */
+/**
+ * Reports whether HA must stay disarmed, because the plan may break the cluster's quorum or is still starting its
+ * nodes.
+ */
 export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
   const outage = liveOutage(state)
   if (outage === undefined || outage.dryRun) return false
@@ -39,7 +42,9 @@ export function planNeedsHaDisarmed(state: State, cluster: string): boolean {
 
 const DOWN: ReadonlySet<string> = new Set(['shutting-down', 'off', 'not-off', 'starting'])
 
-/** Hosts that are off, or on their way there or back, because of a power failure; undefined where there are none. */
+/**
+ * Returns the hosts that are off, shutting down or starting because of a power failure, or undefined if there are none.
+ */
 export function downByPlan(state: State): ReadonlySet<string> | undefined {
   const outage = liveOutage(state)
   if (outage === undefined) return undefined

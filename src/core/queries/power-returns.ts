@@ -5,17 +5,20 @@ import type { State } from '../state/types.ts'
 import { type At, elapsedMs } from '../time.ts'
 import { fedHost } from './supply.ts'
 
-/** `what` is a clause for people, such as `UPS rack came back`. */
+/** A possible return of power. `what` describes it for a message, such as `UPS rack came back`. */
 export type PowerReturn = { readonly at: At; readonly what: string }
 
-/** The moments at which a host may have got its power back after a blackout that no plan has noticed. */
+/**
+ * Returns the times at which a host may have regained power after a blackout that the power failure plan did not see.
+ */
 export function powerReturns(state: State, host: HostPolicy): readonly PowerReturn[] {
   const { rebootedAt } = metaOf(state)
   const returns = rebootedAt === undefined ? [] : [{ at: rebootedAt, what: 'the machine of the watchdog booted' }]
   for (const unit of fedHost(state.policy.ups, host.name)?.units ?? []) {
     const restoredAt = state.upsUnits[unit]?.restoredAt
     if (restoredAt !== undefined) returns.push({ at: restoredAt, what: `UPS ${unit} came back` })
-    // upsd may start long after mains is back. Until then only the host's surroundings show it.
+    // upsd may start long after mains returns. Until then, the only signs are other nodes and power devices coming
+    // back.
     const silentSince = state.upsNow[unit]?.silentSince
     if (silentSince === undefined) continue
     returns.push(...neighbours(state, host).filter(({ at }) => elapsedMs(silentSince, at) > 0))

@@ -6,16 +6,16 @@ import type { FedHost, UnitPolicy, UpsPolicy } from '../state/ups-policy.ts'
 import { type At, elapsedMs } from '../time.ts'
 
 /**
- * How long a UPS that was on mains may give no reply and still hold recovery: mains that failed together with the network
- * shows itself by then, and a host that runs upsd and has died must not stay dead because of it.
+ * An unresponsive UPS that was last on mains blocks recovery for this long. A power failure would have become evident
+ * by then, and a dead host that runs upsd must not block its own recovery.
  */
 export const NO_REPLY_HOLDS_MS = 10 * 60_000
 
-/** A battery does not outlast twice what it said it had; one that never said has had its time after this. */
+/** A battery is assumed to be empty after twice its reported runtime, or after a default time if it reported none. */
 const MIN_EMPTY_AFTER_MS = 30 * 60_000
 const DEFAULT_EMPTY_AFTER_MS = 2 * 3_600_000
 const EMPTY_MARGIN_MS = 10 * 60_000
-/** Where no other UPS says that mains is there, recovery waits so much longer than the battery can last. */
+/** The additional time that recovery waits after the battery must be empty, if no other UPS reports mains. */
 const UNPROVEN_MS = 30 * 60_000
 
 export function unitOf(policy: UpsPolicy, name: string): UnitPolicy | undefined {
@@ -32,27 +32,27 @@ export function liveOutage(state: State): PowerOutage | undefined {
 
 const liveIn = derived((outages: State['powerOutages']) => Object.values(outages).find(({ phase }) => phase !== 'over'))
 
-/** Whether a look that is not older than the UPS's patience reported its status. */
+/** Reports whether the UPS has returned a usable status within its `deadMs`. */
 export function isHeard(state: State, unit: UnitPolicy, now: At): boolean {
   const heard = state.upsNow[unit.name]?.heard
   return heard !== undefined && elapsedMs(heard.at, now) <= unit.deadMs
 }
 
-/** What it said last of itself, whatever that means; undefined while it says nothing. */
+/** Returns the latest reading if it contains a status, even an ambiguous one, and undefined otherwise. */
 export function wordsOf(now: UnitNow | undefined): UpsReading | undefined {
   const hearing = now?.reading.hearing
   return hearing === 'heard' || hearing === 'unclear' ? now?.reading : undefined
 }
 
-/** It says that it gives no power, and nothing of mains. */
+/** Reports whether the UPS says that its output is off, without saying whether mains is present. */
 export function saysOff(now: UnitNow | undefined): boolean {
   return now?.reading.hearing === 'unclear' && now.reading.status.includes('OFF')
 }
 
 /**
- * What a UPS runs on. Last heard on battery and not responding now counts as on battery, until the battery must be
- * empty: what runs then runs on mains, or not at all. Never heard of is unknown; and last heard on mains and not
- * responding is unknown for as long as that may be the beginning of a power failure.
+ * Returns the power source of a UPS, which is unknown if it was never read. If it stops responding on battery, it
+ * counts as on battery until the battery must be empty. If it stops responding on mains, it is unknown for as long as a
+ * power failure may be starting.
  */
 export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
   const row = state.upsUnits[unit.name]
@@ -68,10 +68,10 @@ export function supplyOf(state: State, unit: UnitPolicy, now: At): Supply {
 }
 
 /**
- * Why nobody waits any more for the word of a UPS of which it is not known what it runs on, if so. Its upsd may run on the
- * very host that is dead, and would never be heard again. No battery lasts for ever: what still runs by then runs on
- * mains. That mains is there another UPS may say; else it is taken for granted after more patience. What this process has
- * not waited for itself does not count: our clock may have jumped.
+ * Returns why recovery no longer waits for a UPS whose state is unknown, or undefined if it still waits. Its upsd may
+ * run on the dead host, and anything that still runs after the battery must be empty is on mains. Another UPS can
+ * confirm this; otherwise it is assumed after a further delay. This process must have waited for a while itself,
+ * because the clock may have jumped.
  */
 export function restsAfterSilence(state: State, unit: UnitPolicy, now: At): string | undefined {
   const silentSince = state.upsNow[unit.name]?.silentSince
@@ -93,8 +93,8 @@ function emptyAfterMs({ runtimeMs }: Partial<UnitRow> = {}): number {
 }
 
 /**
- * Whether a UPS passes mains on, so that a host that lives on either of several needs no other one. One that is off, or
- * was not heard for longer than its patience, carries nobody, whatever it said last.
+ * Reports whether a UPS delivers mains power, so that a host with redundant supplies needs no other. A UPS that is off,
+ * or has not responded within its `deadMs`, does not count.
  */
 function carriesMains(state: State, policy: UpsPolicy, name: string, now: At): boolean {
   const unit = unitOf(policy, name)
@@ -106,7 +106,10 @@ function carriesMains(state: State, policy: UpsPolicy, name: string, now: At): b
   return supply === 'mains' && (silentSince === undefined || elapsedMs(silentSince, now) <= unit.deadMs)
 }
 
-/** The UPSes of a host that are on battery, where by its policy that makes the host be on battery; else none. */
+/**
+ * Returns the host's UPSes that are on battery, or none if its `onBatteryWhen` setting means that the host itself is
+ * not.
+ */
 export function batteriesOf(state: State, policy: UpsPolicy, host: FedHost, now: At): readonly UnitRow[] {
   const rows: UnitRow[] = []
   for (const name of host.units) {
@@ -122,15 +125,15 @@ export function onBattery(state: State, policy: UpsPolicy, host: FedHost, now: A
   return batteriesOf(state, policy, host, now).length > 0
 }
 
-/** Whether any UPS is on battery: then the plan for power failures decides, not recovery. */
+/** Reports whether any UPS is on battery, in which case the power failure plan takes precedence over recovery. */
 export function anyOnBattery(state: State, now: At): boolean {
   const units = state.policy.ups?.units ?? []
   return units.some((unit) => supplyOf(state, unit, now) === 'battery')
 }
 
 /**
- * Configured UPSes of which nobody knows what they run on, and that are still waited for. One that says `OFF`, and was not
- * on battery, is none of them: that is an alert, and no power failure, and some say it for as long as they live.
+ * Returns the UPSes whose power source is unknown and that still block recovery. A UPS that reports `OFF` without
+ * having been on battery is excluded: that has its own alert, and some models report it permanently.
  */
 export function unknownUnits(state: State, now: At): readonly string[] {
   const units = state.policy.ups?.units ?? []
@@ -141,9 +144,9 @@ export function unknownUnits(state: State, now: At): readonly string[] {
 }
 
 /**
- * Who says that mains is back. `said`: a UPS that was on battery says `OL`; no other word is that one. `awaited`: one may
- * still say it. `nobody`: none was heard for longer than its battery lasts, or it stays on bypass: its upsd may run on
- * what is to be started.
+ * Reports whether the return of mains is confirmed. `said` means that a UPS that was on battery reports `OL`. `awaited`
+ * means that one may still report it. `nobody` means that they stay on bypass or have been unreachable for longer than
+ * their batteries last; upsd may run on a host that has to be started.
  */
 export function wordOfMains(
   state: State,

@@ -12,7 +12,7 @@ import type { HostPolicy } from '../state/policy.ts'
 import type { State } from '../state/types.ts'
 import { type At, elapsedMs, later } from '../time.ts'
 
-/** Why a host stands where it stands, what holds, and what happens next. */
+/** A host's state, the evidence and guard results behind it, and the next action. */
 export type Explanation = {
   readonly host: string
   readonly verdict: Verdict
@@ -22,17 +22,17 @@ export type Explanation = {
   readonly next: { readonly sentence: string; readonly at?: At }
 }
 
-/** A state outside of a decision never changes: whoever explains each host of it counts once. */
+/** A state is immutable outside a decision, so its unresponsive hosts are counted once for all explanations. */
 const counted = new WeakMap<State, UnresponsiveHosts>()
 
-/** Who is not responding in a state that is no longer decided on. */
+/** Returns the cached unresponsive hosts of a state. Do not use it during a decision. */
 export function unresponsiveIn(state: State): UnresponsiveHosts {
   const unresponsive = counted.get(state) ?? unresponsiveHosts(state)
   counted.set(state, unresponsive)
   return unresponsive
 }
 
-/** Undefined where no such host is configured. */
+/** Explains a host's state. Returns undefined if the host is not configured. */
 export function explainHost(state: State, name: string, now: At): Explanation | undefined {
   const host = hostOf(state, name)
   if (host === undefined) return undefined

@@ -19,11 +19,11 @@ import { type At, elapsedMs, reached } from '../time.ts'
 import { watchStorms } from './storms.ts'
 import { proveOutlets, watchVerification } from './verification.ts'
 
-/** A recovery request that nobody carries out lapses after this: it must not act on old evidence. */
+/** A recovery request that is not carried out expires after this time, so that it cannot act on old probe results. */
 const REQUEST_TTL_MS = 120_000
 const MAX_WAIT_ROUNDS = 16
 
-/** Outages, their ends, and the request to cycle what is dead. Guards decide; this only asks them and reports. */
+/** Opens and closes outages, and requests a power cycle for each dead host that no guard blocks. */
 export function recover(draft: Draft): void {
   const { state } = draft
   const hosts = state.policy.hosts.filter(({ name }) => !isUneventful(state, name))
@@ -42,7 +42,7 @@ export function recover(draft: Draft): void {
   }
 }
 
-/** It answers, and nothing is on record that could end: most hosts, in most decisions. */
+/** Reports whether a host is healthy and has no record to update. This is the fast path for most hosts. */
 function isUneventful(state: State, host: string): boolean {
   const now = state.hostsNow[host]
   return now !== undefined && isAlive(now) && !wasHeld(now) && state.hosts[host] === undefined
@@ -89,19 +89,25 @@ function considerAlive(draft: Draft, host: HostPolicy, now: HostNow): void {
   closeOutage(draft, host, now)
 }
 
-/** ` (2 power cycles)`. Only recovery counts its cycles, so none is not reported: an update or a person may have made one. */
+/**
+ * Returns a suffix such as ` (2 power cycles)`. Zero is omitted, because cycles by an update or an operator are not
+ * counted.
+ */
 export function cyclesNote(state: State, host: string): string {
   const cycles = state.hosts[host]?.outage?.cycles ?? 0
   return cycles === 0 ? '' : ` (${count(cycles, 'power cycle')})`
 }
 
-/** Life from before the ON says nothing: the host may have lost its power since. */
+/** Reports whether the host has replied since its outlet was turned on. Earlier replies prove nothing. */
 function livesSinceOn(host: HostPolicy, graceUntil: At, { lastLifeAt }: HostNow): boolean {
   if (lastLifeAt === undefined) return false
   return lastLifeAt.bootId !== graceUntil.bootId || lastLifeAt.monoMs > graceUntil.monoMs - host.bootGraceMs
 }
 
-/** Only sustained health ends an outage and its lockout: one good answer proves little. */
+/**
+ * Closes the outage and clears the lockout once the host has been healthy for long enough. A single reply is not
+ * sufficient.
+ */
 function closeOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
   const needMs = draft.state.policy.clearAfterHealthyMs
   if (now.healthySince === undefined) return
@@ -148,8 +154,8 @@ function openOutage(draft: Draft, host: HostPolicy, now: HostNow): void {
 }
 
 /**
- * The limit is reached and the last cycle's boot grace over: stop, lock, and call a person. Answers the refusals as they
- * are then.
+ * Locks the host out and alerts once the cycle limit is reached and the last boot grace is over. Returns the updated
+ * refusals.
  */
 function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Hold<GuardCode>[]): readonly Hold<GuardCode>[] {
   const codes = refusals.map(({ code }) => code)
@@ -171,7 +177,7 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
   const codes = refusals.map(({ code }) => code)
   const changed = codes.length !== now.refusals.length || now.refusals.some(({ code }, at) => code !== codes[at])
   const isExpectedHold = codes.length > 0 && codes.every((code) => code === 'unmapped' || code === 'dry-run')
-  // A power operation that is given up again and again is a hold as well: only cutting, or life, ends it.
+  // Repeatedly cancelled operations also count as blocked recovery, until power is cut or the host replies.
   const held = codes.length > 0 || now.abandoned !== undefined
   const refusedSince = isExpectedHold ? undefined : (now.refusedSince ?? (held ? draft.now : undefined))
   const heldMs = refusedSince === undefined ? 0 : elapsedMs(refusedSince, draft.now)
@@ -193,13 +199,15 @@ function noteRefusals(draft: Draft, host: HostPolicy, now: HostNow, refusals: re
   }
 }
 
-/** The sentences of the guards that refuse, or else why the last power cycle was given up; empty where there is neither. */
+/**
+ * Returns the messages of the blocking guards, or else why the last power cycle was cancelled, or else an empty string.
+ */
 export function whyNotCycled(refusals: readonly Hold<GuardCode>[], { abandoned }: HostNow): string {
   if (refusals.length > 0) return refusals.map(({ sentence }) => sentence).join(' ')
   return abandoned === undefined ? '' : `The last power cycle was cancelled: ${abandoned.sentence}`
 }
 
-/** After a power operation that was given up the next one waits: a round at first, then longer and longer. */
+/** Requests a power cycle. After a cancelled one, it backs off exponentially, starting at one round. */
 function tryCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
   if (now.abandoned !== undefined) {
     const rounds = Math.min(2 ** (now.abandoned.times - 1), MAX_WAIT_ROUNDS)
@@ -233,11 +241,11 @@ function requestCycle(draft: Draft, host: HostPolicy, now: HostNow): void {
     blocks: [],
     until: { renewedAt: draft.now, ttlMs: host.offHoldMs + host.bootGraceMs + REQUEST_TTL_MS },
   })
-  // At once, so that the next host sees that one is in flight.
+  // The operation starts at once, so that the guards of the next host see it in flight.
   arbitrateTarget(draft, host.name)
 }
 
-/** Reported once, and again when the cycle that would have run would have ended without success. */
+/** Reports a power cycle in dry-run mode, and repeats the report whenever a real cycle would have been retried. */
 function reportWouldCycle(draft: Draft, host: HostPolicy): void {
   const { outage } = recordOf(draft.state, host.name)
   if (outage === undefined || outage.wouldCycles >= draft.state.policy.maxCyclesPerOutage) return

@@ -9,8 +9,8 @@ import { elapsedMs, later, reached } from '../time.ts'
 type Verifying = NonNullable<HostRecord['verifying']>
 
 /**
- * The end of a supervised cycle: off with its outlet, alive after it, and nobody else disturbed proves the mapping. That
- * it was off is seen by its silence; one that is back between two rounds shows it by its uptime.
+ * Evaluates a supervised cycle. The mapping is proven if the host went down with its outlet and came back, and no other
+ * host was affected. Missed probes show that it went down; its uptime does if it came back between two rounds.
  */
 export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow): void {
   const verifying = draft.state.hosts[host.name]?.verifying
@@ -29,7 +29,7 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow):
   draft.wakeBy(verifying.until)
 }
 
-/** What was seen to feed a host is believed, whatever its device calls it. */
+/** Records outlets as proven to power a host, which overrides their names on the device. */
 export function proveOutlets(draft: Draft, host: string, outlets: readonly string[]): void {
   const { provenOutlets = [] } = recordOf(draft.state, host)
   if (outlets.every((outlet) => provenOutlets.includes(outlet))) return
@@ -37,8 +37,8 @@ export function proveOutlets(draft: Draft, host: string, outlets: readonly strin
 }
 
 /**
- * A state from before outlets were noted: a host that was verified, or came back after cycles, has proven those that it
- * has now. Once, so that what is configured later has to prove itself.
+ * Migrates a state from before proven outlets were stored. The current outlets of a host count as proven if it was
+ * verified or recovered by a cycle. This runs once, so outlets configured later still need proof.
  */
 export function adoptProofs(draft: Draft): void {
   if (metaOf(draft.state).notesProofs === true) return
@@ -51,7 +51,7 @@ export function adoptProofs(draft: Draft): void {
   }
 }
 
-/** It was asked after its outlet was on again, and still boots. */
+/** Reports whether the host has missed a probe that was sent after its outlet was turned back on. */
 function isUnresponsiveSince({ failures, latest }: HostNow, { since }: Verifying): boolean {
   return failures > 0 && Object.values(latest).some(({ says, sentAt }) => says === 'silence' && reached(since, sentAt))
 }
@@ -62,7 +62,7 @@ function conclude(draft: Draft, host: HostPolicy, verifying: Verifying): void {
   if (boot === 'unknown' && !reached(verifying.until, draft.now)) return draft.wakeBy(verifying.until)
   if (boot === 'new') {
     draft.putRecord(host.name, { verifying: undefined, mappingSuspect: undefined, mappingVerifiedAt: draft.now })
-    // One that began before outlets were noted was of the first level.
+    // A verification that an older version began stored no outlets, and always used the first level.
     proveOutlets(draft, host.name, verifying.outlets ?? (host.levels[0] ?? []).map(outletKey))
     const how = verifying.sawSilence
       ? 'went down and came back with its outlet'
@@ -77,10 +77,13 @@ function conclude(draft: Draft, host: HostPolicy, verifying: Verifying): void {
   draft.report('mapping-unproven', sentence, about)
 }
 
-/** Uptime is reported in whole seconds, and calls take a while. */
+/** The tolerance for boot times, because uptime is reported in whole seconds and API calls take time. */
 const UPTIME_SLACK_MS = 5_000
 
-/** What the node says of its boot: `unknown` until it is asked again, `none` where nobody will say. */
+/**
+ * Reports whether the node has rebooted since the OFF. Returns `unknown` until its uptime is read again, and `none` if
+ * no uptime is available.
+ */
 function bootSince({ state }: Draft, { name, cluster }: HostPolicy, { since, offAt }: Verifying) {
   const peers = feedsOf(state).peers[cluster]
   if (offAt === undefined || peers?.boots === undefined || !peers.nodes.includes(name)) return 'none'

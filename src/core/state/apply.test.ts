@@ -9,7 +9,7 @@ const before = initialState(EMPTY_SNAPSHOT, DEFAULT_POLICY, now)
 
 const put = (key: string, value?: OutletRecord): Change => ({ collection: 'outlets', key, value })
 
-test('a change yields a new state; the given one stays as it was', () => {
+test('applying a change returns a new state and does not modify the given one', () => {
   const frozen = JSON.stringify(before)
   const after = apply(before, [put('a', { key: 'a' }), put('b', { key: 'b' }), put('a')])
   expect(after.outlets).toEqual({ b: { key: 'b' } })
@@ -17,14 +17,14 @@ test('a change yields a new state; the given one stays as it was', () => {
   expect(before.outlets).toEqual({})
 })
 
-test('what was not changed is the same object', () => {
+test('applying a change keeps the identity of unchanged collections', () => {
   const after = apply(before, [put('a', { key: 'a' })])
   expect(after.hosts).toBe(before.hosts)
   expect(after.roundNow).toBe(before.roundNow)
   expect(apply(before, [])).toBe(before)
 })
 
-test('what is only seen is not durable', () => {
+test('observations are not part of the durable state', () => {
   expect(isDurable(put('a'))).toBe(true)
   expect(isDurable({ collection: 'hostsNow', key: 'a', value: undefined })).toBe(false)
   expect(Object.keys(snapshotOf(before)).sort()).toEqual(Object.keys(EMPTY_SNAPSHOT).sort())

@@ -1,7 +1,7 @@
 import { forgetDerived } from './derived.ts'
 import { type Change, type CollectionName, DURABLE, mapDurable, type Snapshot, type State } from './types.ts'
 
-/** The state after `changes`. The given state is left as it was. The only place that applies changes. */
+/** Returns a new state with `changes` applied. The given state is not modified. */
 export function apply(state: State, changes: readonly Change[]): State {
   const folder = new Folder(state)
   for (const change of changes) folder.put(change)
@@ -39,7 +39,7 @@ export function isDurable(change: Change): boolean {
   return durable.has(change.collection)
 }
 
-/** The durable part of a state: what a journal holds. */
+/** Returns the durable part of a state, which the journal stores. */
 export function snapshotOf(state: State): Snapshot {
   return mapDurable((name) => state[name]) as Snapshot
 }

@@ -5,7 +5,7 @@ import { derived } from './derived.ts'
 import { Draft } from './draft.ts'
 import type { State } from './types.ts'
 
-test('a collection is gone through once, and again after a change in the same decision', () => {
+test('a derived value is computed once, and again after a change in the same decision', () => {
   let works = 0
   const namesOf = derived((outlets: State['outlets']) => {
     works += 1
@@ -20,7 +20,7 @@ test('a collection is gone through once, and again after a change in the same de
   expect(works).toBe(2)
 })
 
-test('a change is seen although another state was asked about in between', () => {
+test('a derived value reflects a change even if another state was queried in between', () => {
   const namesOf = derived(Object.keys)
   const draft = new Draft(calm(), ago(0))
   draft.put('outlets', 'strip/0', { key: 'strip/0' })

@@ -2,8 +2,8 @@
 const results = new WeakMap<object, Map<unknown, unknown>>()
 
 /**
- * Caches what `work` computes from one collection of a state, until that collection changes. A question that is asked for
- * each of many hosts then does not go through all requests, operations or outlets each time.
+ * Caches what `work` computes from one collection of a state, until that collection changes. This keeps per-host
+ * queries from scanning all requests, operations or outlets.
  */
 export function derived<Rows extends object, Result>(work: (rows: Rows) => Result): (rows: Rows) => Result {
   return (rows) => {

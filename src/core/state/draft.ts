@@ -16,10 +16,10 @@ import type {
   State,
 } from './types.ts'
 
-/** A clock that boots in 1970 puts things half a century away: looked at again every hour. */
+/** Sleeps are capped, because a clock that boots in 1970 puts deadlines decades away. */
 const MAX_SLEEP_MS = 3_600_000
 
-/** One decision while it is being made: what was changed is at once seen by the slices that come after. */
+/** A decision in progress. Each change is immediately visible to the later steps. */
 export class Draft {
   readonly now: At
   readonly changes: Change[] = []
@@ -56,7 +56,7 @@ export class Draft {
     this.put('meta', 'meta', { ...metaOf(this.state), ...part })
   }
 
-  /** A name that is never used twice, not even after a restart. */
+  /** Returns an ID that is never reused, even after a restart. */
   newId(prefix: string): string {
     const { nextId } = metaOf(this.state)
     this.putMeta({ nextId: nextId + 1 })
@@ -72,22 +72,22 @@ export class Draft {
     this.effects.push(effect)
   }
 
-  /** Reports whether `at` has come, and otherwise asks to be woken then. */
+  /** Reports whether `at` has passed, and otherwise schedules a wake-up for then. */
   hasReached(at: At): boolean {
     if (reached(at, this.now)) return true
     this.wakeBy(at)
     return false
   }
 
-  /** Asks to be woken at `at`, or at once where it has passed. */
+  /** Schedules a wake-up at `at`, or immediately if that has passed. */
   wakeBy(at: At): void {
     const inMs = at.bootId === this.now.bootId ? at.monoMs - this.now.monoMs : elapsedMs(this.now, at)
     this.wakeIn(inMs)
   }
 
   /**
-   * In whole milliseconds, rounded up: times may have fractions, and whoever is woken a hair too early finds that hair
-   * left to wait for, which the next sum loses again, without end.
+   * Schedules a wake-up. The delay is rounded up to whole milliseconds, because a tiny remainder could be lost to
+   * floating-point rounding and cause an endless loop of wake-ups.
    */
   wakeIn(ms: number): void {
     this.#wakeInMs = Math.min(this.#wakeInMs ?? MAX_SLEEP_MS, Math.max(0, Math.ceil(ms)))

@@ -12,7 +12,7 @@ import {
 
 export const EMPTY_SNAPSHOT: Snapshot = mapDurable(() => ({}))
 
-/** The state of a fresh process: what was durable, and nothing of what was only seen. */
+/** Returns the state of a new process, which has the stored rows but no observations. */
 export function initialState(snapshot: Snapshot, policy: Policy, now: At): State {
   const round: RoundNow = {
     key: 'now',
@@ -49,7 +49,7 @@ export function metaOf(state: State): Meta {
   return state.meta.meta ?? { key: 'meta', epoch: 0, nextId: 1 }
 }
 
-/** The mode in force: a watchdog whose state was lost does not act, whatever its configuration says. */
+/** Returns the effective mode. After the state was lost, it is dry-run regardless of the configuration. */
 export function modeOf(state: State): 'dry-run' | 'act' {
   return metaOf(state).forcedDryRun === undefined ? state.policy.mode : 'dry-run'
 }

@@ -2,7 +2,7 @@ import { memoized } from './derived.ts'
 import { type DeviceRef, outletKey } from './features/power.ts'
 import type { DevicePolicy, HostPolicy, OutletPolicy, Policy } from './policy.ts'
 
-/** Who is who in a policy, found without going through all of it for each question. Each part is made when first asked. */
+/** Lookup tables for a policy. Each table is built on first use. */
 class PolicyIndex {
   readonly #policy: Policy
   #hosts: ReadonlyMap<string, HostPolicy> | undefined
@@ -38,19 +38,19 @@ class PolicyIndex {
     return found && outletsByName(found).get(outlet)
   }
 
-  /** The hosts of each cluster, in their order. */
+  /** The hosts of each cluster, in configuration order. */
   get clusters(): ReadonlyMap<string, readonly HostPolicy[]> {
     this.#byCluster ??= grouped(this.#policy.hosts, ({ cluster }) => [cluster])
     return this.#byCluster
   }
 
-  /** Hosts with an outlet on the device, on any level. */
+  /** Returns the hosts that have an outlet on the device, on any level. */
   hostsOfDevice(device: string): readonly HostPolicy[] {
     this.#byDevice ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map((ref) => ref.device))
     return this.#byDevice.get(device) ?? NONE
   }
 
-  /** Hosts on an outlet, by `DEVICE/OUTLET`. */
+  /** Returns the hosts on an outlet, which is given as `DEVICE/OUTLET`. */
   hostsOfOutlet(key: string): readonly HostPolicy[] {
     this.#byOutlet ??= grouped(this.#policy.hosts, (host) => allOutlets(host).map(outletKey))
     return this.#byOutlet.get(key) ?? NONE
@@ -66,7 +66,7 @@ const outletsByName = memoized(({ outlets }: DevicePolicy) => firsts(outlets, ({
 
 const NONE: readonly HostPolicy[] = []
 
-/** Of several with one name the first counts. */
+/** Indexes items by name. If several have the same name, the first one wins. */
 export function firsts<T>(all: readonly T[], nameOf: (one: T) => string): ReadonlyMap<string, T> {
   const byName = new Map<string, T>()
   for (const one of all) if (!byName.has(nameOf(one))) byName.set(nameOf(one), one)
@@ -88,5 +88,5 @@ function grouped(
   return groups
 }
 
-/** A policy never changes: what is found in it is kept for as long as it is in force. */
+/** Returns the index of a policy. It is cached, because a policy is immutable. */
 export const policyIndex = memoized((policy: Policy) => new PolicyIndex(policy))

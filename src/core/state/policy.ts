@@ -2,14 +2,17 @@ import type { DeviceRef } from './features/power.ts'
 import type { UpdatesPolicy } from './features/updates.ts'
 import type { UpsPolicy } from './ups-policy.ts'
 
-/** What the core needs to know of the configuration. Times in milliseconds, power in watts. Never holds a secret. */
+/**
+ * The part of the configuration that the core needs. Times are in milliseconds and power is in watts. It never contains
+ * a secret.
+ */
 export type Policy = {
   readonly mode: 'dry-run' | 'act'
   readonly intervalMs: number
   readonly failureThreshold: number
-  /** How long a host that needs it stays off, between the verified OFF and the ON. */
+  /** The time that an outlet stays off in a power cycle, from the verified OFF to the ON. */
   readonly offHoldMs: number
-  /** How long after an ON a host may go without responding before it counts against it. */
+  /** The time that a host gets to boot after an ON. */
   readonly bootGraceMs: number
   readonly startupGraceMs: number
   readonly maxCyclesPerOutage: number
@@ -18,24 +21,24 @@ export type Policy = {
   /** Minimum time between the end of one cycle and the start of the next, over all hosts. */
   readonly cycleSpacingMs: number
   readonly onWedged: 'alert' | 'cycle'
-  /** A guard that holds a dead host for longer than this is reported again, as an alert. */
+  /** An alert is raised if a guard blocks the recovery of a dead host for longer than this. */
   readonly heldAlertAfterMs: number
-  /** A host that is not responding and draws this much or less is shut down rather than hung; 0 turns the guard off. */
+  /** An unresponsive host that draws at most this much counts as shut down rather than hung. 0 disables the guard. */
   readonly standbyWatts: number
-  /** A storm with good references lets one canary host through after this. */
+  /** After a storm has lasted this long with healthy reference targets, one host is power-cycled as a test. */
   readonly stormCanaryAfterMs: number
-  /** The time between two looks at each power device, so that a broken one is known before it is needed. */
+  /** The poll interval of the power devices, so that a broken one is noticed before it is needed. */
   readonly deviceCheckMs: number
-  /** `OFF_LEAVES_WITHIN_MS`, but on a clock that runs faster than the devices. */
+  /** Overrides `OFF_LEAVES_WITHIN_MS` if the watchdog's clock runs faster than that of the devices. */
   readonly offLeavesWithinMs?: number
   readonly hosts: readonly HostPolicy[]
   readonly references: readonly ReferencePolicy[]
   readonly devices: readonly DevicePolicy[]
-  /** The watchdog's own alerts that are never raised, by name. */
+  /** The names of the built-in alerts that are disabled. */
   readonly disabledAlerts?: readonly string[]
-  /** Missing where no UPS is configured. */
+  /** Undefined if no UPS is configured. */
   readonly ups?: UpsPolicy
-  /** Missing where rolling updates are not configured. */
+  /** Undefined if rolling updates are not configured. */
   readonly updates?: UpdatesPolicy
 }
 
@@ -48,38 +51,43 @@ export type HostPolicy = {
   readonly cluster: string
   /** The name of its Proxmox node, or `NO_NODE`. If it is missing, the node is found by name or address. */
   readonly node?: string
-  /** Its probes by name, such as `icmp`, `https:8006`; each with what it can prove at best. */
+  /** The host's probes, such as `icmp` or `https:8006`, each with the most that it can prove. */
   readonly channels: readonly { readonly name: string; readonly proves: 'kernel' | 'userland' | 'none' }[]
-  /** Devices of one level act together; the next level is the fallback. Empty: the host is only watched. */
+  /**
+   * The host's outlets. Those of one level are switched together, and the next level is the fallback. A host without
+   * levels is only monitored.
+   */
   readonly levels: readonly (readonly DeviceRef[])[]
   readonly mappingHash: string
   readonly wakeOnLan?: WakeOnLan
-  /** The watchdog itself runs on this host or on a guest of it. */
+  /** Whether the watchdog runs on this host or in one of its guests. */
   readonly runsHere: boolean
-  /** Only of a node that rescues its own network: how long it is given for that once it is down. */
+  /** The time that a node with network rescue gets to restore its network after it goes down. */
   readonly rescueWaitMs?: number
-  /** Overrides of the defaults, for this host alone. */
+  /** The effective settings for this host, which may override the defaults. */
   readonly offHoldMs: number
   readonly bootGraceMs: number
   readonly onWedged: 'alert' | 'cycle'
 }
 
-/** Where the magic packets for a host go. */
+/** The destination of a host's Wake-on-LAN packets. */
 export type WakeOnLan = { readonly mac: string; readonly broadcast: string; readonly port: number }
 
-/** Something that answers when the watchdog's own network is healthy: a gateway, a DNS server. */
+/** A target that responds whenever the watchdog's own network is healthy, such as a gateway or a DNS server. */
 export type ReferencePolicy = {
   readonly name: string
   readonly address: string
   readonly channels: readonly string[]
-  /** Nobody has configured it: it stands in where no other target could answer. */
+  /** Set for an automatic reference target, which is used only if no other target could respond. */
   readonly standsIn?: true
 }
 
 export type DevicePolicy = {
   readonly name: string
   readonly driver: string
-  /** The longest that one switching command can take; ambiguity settles after this. */
+  /**
+   * The longest time that one switching command can take. After that, an ambiguous command can no longer take effect.
+   */
   readonly slowestCommandMs: number
   readonly outlets: readonly OutletPolicy[]
 }
@@ -87,7 +95,7 @@ export type DevicePolicy = {
 export type OutletPolicy = {
   readonly outlet: string
   readonly label?: string
-  /** Never switched but by an operator who says `--protected`. */
+  /** Whether only an operator who passes `--protected` may switch the outlet. */
   readonly protected: boolean
   readonly maxWatts?: number
 }

@@ -1,7 +1,7 @@
 import { derived } from './derived.ts'
 import type { State } from './types.ts'
 
-// Most decisions go through these several times and change none of them.
+// These lists are cached, because most decisions iterate over them several times without changing them.
 
 export const operationsIn = derived((operations: State['intents']) => rowsOf(operations))
 export const requestsIn = derived((requests: State['claims']) => rowsOf(requests))

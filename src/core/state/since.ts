@@ -3,8 +3,8 @@ import { roundOf } from './initial.ts'
 import type { State } from './types.ts'
 
 /**
- * Milliseconds since `at`, as far as they can be trusted: monotonic within a boot; across boots by the wall clock, but
- * never less than this process has run, so that a clock that was set back makes nothing last for ever.
+ * Returns the milliseconds since `at`. Within a boot it uses the monotonic clock. Across boots it uses the wall clock,
+ * but returns at least the age of this process, so that a clock that was set back cannot prolong anything forever.
  */
 export function sinceMs(state: State, at: At, now: At): number {
   if (at.bootId === now.bootId) return elapsedMs(at, now)

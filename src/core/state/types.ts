@@ -15,75 +15,78 @@ import type { LearnedTime, PowerOutage, UnitNow, UnitRow } from './features/ups.
 import type { PowerSite, UpsReading } from './features/ups-site.ts'
 import type { Policy, WakeOnLan } from './policy.ts'
 
-/** A host's story that must survive a restart. */
+/** The state of a host that must survive a restart. */
 export type HostRecord = {
   readonly host: string
   readonly outage?: Outage
-  /** Sticky: cleared by hand or by sustained health. */
+  /** Blocks further power cycles until an operator clears it or the host stays healthy. */
   readonly lockout?: { readonly at: At; readonly sentence: string }
-  /** When cycles of this host began, newest last, at most 32: for the rolling day. */
+  /** The start times of up to 32 cycles, newest last, for the 24-hour limit. */
   readonly cycleTimes: readonly At[]
   readonly bootGraceUntil?: At
-  /** When it first replied after its outlet was last turned on. */
+  /** The time of the host's first reply after its outlet was last turned on. */
   readonly backAt?: At
-  /** It was turned on and has not replied yet: it gets Wake-on-LAN packets. */
+  /** Set while Wake-on-LAN packets are sent to a host that was turned on and has not replied yet. */
   readonly waking?: { readonly since: At; readonly purpose: 'recovery' | 'operator'; readonly sentAt?: At }
-  /** Why the mapping of host and outlet is not trusted; cleared by a verified cycle or by hand. */
+  /** The reason why the outlet mapping is not trusted. A verified cycle or an operator clears it. */
   readonly mappingSuspect?: { readonly at: At; readonly sentence: string }
   readonly mappingVerifiedAt?: At
-  /** Outlets that have shown that they feed it, by a supervised cycle or a recovery, as `DEVICE/OUTLET`. */
+  /** The outlets, as `DEVICE/OUTLET`, that a supervised cycle or a recovery has proven to power the host. */
   readonly provenOutlets?: readonly string[]
-  /** A supervised cycle is waiting for the host to answer again. */
+  /** Set while a supervised cycle waits for the host to respond again. */
   readonly verifying?: {
     readonly intent: string
     readonly outlets?: readonly string[]
     readonly sawSilence: boolean
-    /** When its outlets were off, and since when they are on again. */
+    /** The times at which the outlets were off, and on again. */
     readonly offAt?: At
     readonly since: At
     readonly until: At
   }
 }
 
-/** From the verdict `down` (or `wedged`) until health was sustained. */
+/** An outage of a host, from the verdict `down` or `wedged` until it has been healthy for long enough. */
 export type Outage = {
   readonly id: string
   readonly startedAt: At
   readonly verdict: Verdict
   readonly cycles: number
-  /** Cycles that dry-run only reported. */
+  /** The number of cycles that were only reported in dry-run mode. */
   readonly wouldCycles: number
   readonly wouldCycleAt?: At
   readonly recoveredAt?: At
-  /** When the host last stopped responding, if it had answered again since `startedAt`. */
+  /** The time at which the host last went down again after recovering during this outage. */
   readonly relapsedAt?: At
   readonly limitTold?: boolean
-  /** The outlets of its last cycle that was carried to its end. */
+  /** The outlets of the last completed power cycle. */
   readonly cycledBy?: readonly string[]
 }
 
-/** The power device seen on first use. */
+/** The identity of a power device, recorded on first use. */
 export type Pin = {
   readonly device: string
   readonly deviceId: string
   readonly model: string
   readonly at: At
   readonly aliases: Readonly<Record<string, string>>
-  /** All that it has; missing where its driver cannot list them. */
+  /** All outlets of the device, or undefined if its driver cannot list them. */
   readonly outlets?: readonly string[]
 }
 
-/** What is known of one outlet across restarts. */
+/** The stored state of one outlet. */
 export type OutletRecord = {
   readonly key: string
-  /** Off, and not by us. */
+  /** The time since which the outlet has been off without the watchdog having turned it off. */
   readonly personOffSince?: At
-  /** Why the device's own protection turned it off. Kept until it is on again, since a device that cools down forgets. */
+  /**
+   * The reason why the device's protection turned the outlet off. It is kept until the outlet is on again, because a
+   * device stops reporting it after cooling down.
+   */
   readonly tripped?: string
-  /** Off by this request, on purpose: turned on again when the request ends. */
+  /** The request that keeps the outlet off. The outlet is turned on again when the request ends. */
   readonly offOnPurpose?: { readonly claim: string; readonly target: string; readonly by: string; readonly at: At }
   readonly lastState?: 'on' | 'off' | 'unknown'
-  /** A timer inside the device could not be disarmed: until then it may turn the outlet on. */
+  /** The time until which a device timer that could not be disarmed may turn the outlet on. */
   readonly timerUntil?: At
 }
 
@@ -91,16 +94,19 @@ export type Meta = {
   readonly key: 'meta'
   readonly epoch: number
   readonly nextId: number
-  /** The boot in which the watchdog last started, and when that boot began if an earlier start was in another one. */
+  /** The boot ID at the watchdog's last start, and the time of that boot if it was a reboot. */
   readonly lastBootId?: string
   readonly rebootedAt?: At
   readonly lastCycleEndedAt?: At
   readonly forcedDryRun?: string
-  /** How many nodes each Proxmox cluster has, as it was last reported. */
+  /** The last reported number of nodes in each Proxmox cluster. */
   readonly clusterSizes?: Readonly<Record<string, number>>
-  /** Which outlets have proven themselves is noted; missing in a state from before that. */
+  /** Whether proven outlets are recorded. It is undefined in a state from an older version. */
   readonly notesProofs?: boolean
-  /** With several instances: what former leaders may still turn on, by outlet, and when the lead last changed. */
+  /**
+   * The outlets that former leaders may still turn on, and the times of recent takeovers. Both are used only with
+   * several instances.
+   */
   readonly inheritedDebts?: Readonly<Record<string, InheritedDebt>>
   readonly takeovers?: readonly At[]
 }
@@ -115,7 +121,7 @@ const DURABLE_COLLECTIONS = {
   commands: rowsOfType<Command>(),
   pins: rowsOfType<Pin>(),
   outlets: rowsOfType<OutletRecord>(),
-  /** The watchdog's own alerts, by alert and what it is about. */
+  /** The watchdog's own alerts, by name and subject. */
   alerts: rowsOfType<AlertRecord>(),
   upsUnits: rowsOfType<UnitRow>(),
   powerOutages: rowsOfType<PowerOutage>(),
@@ -137,30 +143,30 @@ export function mapDurable<T>(make: (name: DurableName) => T): Record<DurableNam
   return Object.fromEntries(DURABLE.map((name) => [name, make(name)])) as Record<DurableName, T>
 }
 
-/** What a fresh process reads back from its journal. */
+/** The stored state that a new process reads from its journal. */
 export type Snapshot = { readonly [C in keyof Durable]: Durable[C] }
 
-/** What is known of a host now. Lost at a restart on purpose: stale is nothing. */
+/** The current state of a host. It is deliberately not persisted, because stale probe results are useless. */
 export type HostNow = {
   readonly host: string
   readonly latest: Readonly<Record<string, Evidence>>
   readonly verdict: Verdict
   readonly verdictSince: At
-  /** Rounds in a row without life. */
+  /** The number of consecutive rounds without a reply. */
   readonly failures: number
   readonly unknownRounds: number
-  /** Rounds in a row with kernel life but no userland life. */
+  /** The number of consecutive rounds in which the kernel replied but the userland did not. */
   readonly wedgedRounds: number
-  /** Since when it has not responded to probes while its peers see it as a member. */
+  /** The time since which the host has failed its probes while its peers see it as a member. */
   readonly contradictedSince?: At
-  /** When the last probe was sent that was answered at all; and the last that was answered by the userland. */
+  /** The send times of the last probe that got any reply, and of the last that got a reply from the userland. */
   readonly lastLifeAt?: At
   readonly lastUserlandLifeAt?: At
   readonly healthySince?: At
   readonly refusals: readonly Hold<GuardCode>[]
   readonly refusedSince?: At
   readonly heldTold?: boolean
-  /** The last operation for it that was given up before anything was cut, and how many in a row. */
+  /** The last operation that was cancelled before cutting power, and the number of consecutive cancellations. */
   readonly abandoned?: { readonly at: At; readonly times: number; readonly sentence: string }
 }
 
@@ -170,7 +176,7 @@ export type DeviceNow = {
   readonly since: At
   readonly lastError?: { readonly code: string; readonly sentence: string }
   readonly readings: Readonly<Record<string, Reading>>
-  /** Since when an outlet has drawn more than its limit, by outlet. */
+  /** The time since which each outlet has exceeded its power limit. */
   readonly highPower: Readonly<Record<string, { readonly since: At; readonly told: boolean }>>
   /** The faults that the last check found in outlets that feed hosts, by outlet. */
   readonly faults?: Readonly<Record<string, readonly OutletFault[]>>
@@ -183,40 +189,45 @@ export type RoundNow = {
   readonly key: 'now'
   readonly round: number
   readonly at: At
-  /** When this process started; a lower bound for how long anything older has lasted. */
+  /** The start time of this process, which gives a lower bound for the age of anything older. */
   readonly startedAt: At
   readonly graceFrom: At
   readonly lastTickAt: At
   readonly referencesAnswer: boolean | undefined
   readonly isolatedSince?: At
-  /** Since when each cluster has had too many unresponsive hosts. */
+  /** The time since which each cluster has had too many unresponsive hosts. */
   readonly storms: Readonly<Record<string, At>>
   readonly stormCanary?: { readonly host: string; readonly at: At }
   readonly storeOk: boolean
   readonly brokenChannels: readonly string[]
   readonly stopping: boolean
-  /** Not all is known yet that an earlier process turned off. */
+  /** Whether some breadcrumbs of an earlier process have not been read yet. */
   readonly marksUnread?: boolean
-  /** Missing on an instance that runs alone. */
+  /** Undefined for a single instance. */
   readonly pair?: PairNow
 }
 
-/** What other parts know and guards ask for: fed by later parts; a part that is not configured feeds nothing. */
+/** The data that other components supply for the guards. A component that is not configured supplies nothing. */
 export type Feeds = {
-  /** What the nodes of each Proxmox cluster say, by the cluster of our hosts; missing until one has reported. */
+  /**
+   * The view of each Proxmox cluster, by the cluster name of the hosts. A cluster has no entry until one of its nodes
+   * has reported.
+   */
   readonly peers: Readonly<Record<string, PeersView>>
-  /** Clusters whose nodes are asked. */
+  /** The clusters whose nodes are polled. */
   readonly peersConfigured: readonly string[]
-  /** Of each of them at how many endpoints. */
+  /** The number of API endpoints that are polled in each cluster. */
   readonly peersAsked?: Readonly<Record<string, number>>
 }
 
-/** What the members of one Proxmox cluster say of our hosts. Hosts that are not nodes of it are not in it. */
+/**
+ * What the members of one Proxmox cluster report about the configured hosts. Hosts that are not its nodes are omitted.
+ */
 export type PeersView = {
-  /** When the view that is believed was read. */
+  /** The time at which the trusted view was read. */
   readonly at: At
   readonly quorate: boolean
-  /** Hosts that are nodes of the cluster, there or away. */
+  /** The hosts that are nodes of the cluster, whether online or offline. */
   readonly nodes: readonly string[]
   /** The node of each host whose name differs from its node's. */
   readonly nodeNames?: Readonly<Record<string, string>>
@@ -226,47 +237,47 @@ export type PeersView = {
   readonly ownNodeWithoutHost?: string
   /** Hosts that the quorate view sees as members. */
   readonly members: readonly string[]
-  /** Who disagrees with whom, where the views do. */
+  /** A description of any disagreement between the nodes' views. */
   readonly viewsDisagree?: string
   readonly haBusy?: string
-  /** The fenced node whose HA transition is the expected answer to its death. */
+  /** The nodes that are being fenced, for which an HA transition is the expected result of their failure. */
   readonly fencedNodes: readonly string[]
   readonly costsQuorum: readonly string[]
   readonly storageTrouble?: string
-  /** Since when there is such trouble, whichever; noted when it is fed. */
+  /** The time since which there has been any storage problem. The core sets it when it receives the view. */
   readonly storageTroubleSince?: At
   readonly tasks: Readonly<Record<string, string>>
   readonly cleanStops: Readonly<Record<string, { readonly kind: 'rebooting' | 'shut-down'; readonly at: At }>>
   readonly inMaintenance: readonly string[]
-  /** Hosts that carry the guest with one of our own addresses. */
+  /** The hosts that run a guest with one of the watchdog's own addresses. */
   readonly carriesUs: readonly string[]
-  /** When the boot that runs on a host began, by the uptime that it reports itself, and when it reported that. */
+  /** The boot time of each host according to its own uptime, and when that was read. */
   readonly boots?: Readonly<Record<string, { readonly at: At; readonly readAt: At }>>
-  /** How many nodes the cluster has, configured as hosts or not. */
+  /** The number of nodes in the cluster, including those that are not configured as hosts. */
   readonly size?: number
-  /** Of each host that is a node, what the other nodes say of it: never its own word. */
+  /** For each host that is a node, what the other nodes report about it. Its own view is excluded. */
   readonly words?: Readonly<Record<string, PeersWord>>
 }
 
 export type PeersWord = {
-  /** When the newest of them was read that counts. Missing where no other node was heard lately. */
+  /** The time of the newest usable report, or undefined if no other node has reported recently. */
   readonly at?: At
-  /** One of them has quorum. */
+  /** Whether one of the reporting nodes has quorum. */
   readonly quorate: boolean
-  /** Those that saw it as a member when they were last asked. */
+  /** The nodes that saw the host as a member at their last poll. */
   readonly seenBy: readonly string[]
-  /** Where none of them has quorum: who else might have it, while they are cut off. Missing until that is known. */
+  /** The voters that might have quorum if none of the reporting nodes has it. It is undefined until they are known. */
   readonly elsewhere?: Elsewhere
 }
 
-/** Votes that may be cast where nobody who answers sees it. */
+/** The votes that may be cast in a partition that no responding node can see. */
 export type Elsewhere = {
   readonly neededVotes: number
-  /** Of configured hosts, by their names. */
+  /** The votes of configured hosts, by name. */
   readonly hosts: Readonly<Record<string, number>>
-  /** Those of them that were away long before, or were shut down in good order. */
+  /** The hosts that had long been offline, or were shut down cleanly. */
   readonly awayBefore: readonly string[]
-  /** Of the QDevice, and of nodes that are not configured hosts, by their names. */
+  /** The votes of the QDevice and of nodes that are not configured as hosts, by name. */
   readonly others: Readonly<Record<string, number>>
 }
 
@@ -284,7 +295,7 @@ export type CollectionName = keyof Collections
 
 export type State = Readonly<{ [C in CollectionName]: Readonly<Collections[C]> }> & { readonly policy: Policy }
 
-/** One row put (value) or removed (undefined). The only way in which state changes. */
+/** Sets one row, or removes it if `value` is undefined. All state changes take this form. */
 export type Change = {
   [C in CollectionName]: {
     readonly collection: C
@@ -296,7 +307,7 @@ export type Change = {
 /** A change to a collection whose rows a service decides on. The core stores them and may read them. */
 export type ServiceChange = Extract<Change, { readonly collection: 'disarms' | 'guestRecords' }>
 
-/** Something that happened and is reported: goes into the event history in the same transaction as the changes. */
+/** An event for the history. It is stored in the same transaction as the state changes. */
 export type Event = {
   readonly code: EventCode
   readonly severity: Severity
@@ -305,28 +316,31 @@ export type Event = {
   readonly device?: string
   readonly outlet?: string
   readonly intent?: string
-  /** `CLUSTER/qemu/100`, for the labels of its notice. It is not stored. */
+  /** The guest as `CLUSTER/qemu/100`, for the labels of the notification. It is not stored. */
   readonly guest?: string
   readonly guards?: readonly string[]
-  /** For people; says what happened, why, and what comes next. Never holds a secret. */
+  /** A message that says what happened, why, and what comes next. It never contains a secret. */
   readonly sentence: string
 }
 
-/** What a look at a whole power device found. */
+/** The result of polling a power device. */
 export type DeviceLook =
   | {
       readonly kind: 'device-read'
       readonly device: string
       readonly identity?: { readonly deviceId: string; readonly model: string }
       readonly readings: Readonly<Record<string, Reading>>
-      /** The device has no other outlets than these. */
+      /** Whether the readings cover all outlets of the device. */
       readonly areAll?: boolean
     }
   | { readonly kind: 'device-failed'; readonly device: string; readonly code: string; readonly sentence: string }
 
-/** What goes into the core. */
+/** An input to the core. */
 export type Input =
-  /** `unreadBreadcrumbs`: there are too many for the start. `lastId` is the highest number that one of their operations bears. */
+  /**
+   * The process has started. `unreadBreadcrumbs` is set if there are too many breadcrumbs to read at start-up, and
+   * `lastId` is their highest operation ID.
+   */
   | {
       readonly kind: 'started'
       readonly breadcrumbs: readonly FoundBreadcrumb[]
@@ -334,52 +348,54 @@ export type Input =
       readonly unreadBreadcrumbs?: { readonly lastId: number }
     }
   /**
-   * Comes first when all breadcrumbs that were too many for the start have been read, and then with part after part of
-   * them.
+   * Delivers, in batches, the breadcrumbs that were too numerous for start-up. The first batch arrives once all have
+   * been read.
    */
   | { readonly kind: 'marks-found'; readonly breadcrumbs: readonly FoundBreadcrumb[] }
-  /** `moved`: hosts that are asked elsewhere or otherwise now. */
+  /** A new configuration. `moved` lists the hosts whose address or probes have changed. */
   | { readonly kind: 'configured'; readonly policy: Policy; readonly moved?: readonly string[] }
   | { readonly kind: 'round'; readonly round: number; readonly evidence: readonly Evidence[] }
-  /** A probe outside the rounds: the last look before an OFF, or a mapping check. */
+  /** The results of a probe outside the rounds, such as the final probe before an OFF or a mapping check. */
   | { readonly kind: 'probed'; readonly evidence: readonly Evidence[] }
   | DeviceLook
-  /** Several at once: each decision goes through all hosts, whatever it is about. */
+  /** Several device polls in one batch, because every decision iterates over all hosts. */
   | { readonly kind: 'devices-looked-at'; readonly looks: readonly DeviceLook[] }
   | { readonly kind: 'command-result'; readonly command: string; readonly result: CommandResult }
   | { readonly kind: 'operator'; readonly order: Order }
   | { readonly kind: 'fed'; readonly feeds: Feeds }
   | { readonly kind: 'ups-read'; readonly readings: readonly UpsReading[] }
-  /** What a Proxmox cluster reports that a plan for a power failure needs. */
+  /** The state of a Proxmox cluster, for the power failure plan. */
   | { readonly kind: 'power-site'; readonly site: PowerSite }
   | { readonly kind: 'action-result'; readonly action: string; readonly result: ActionResult }
   | { readonly kind: 'update-order'; readonly order: UpdateOrder }
-  /** `run` and `turn`: as they were when the look began. */
+  /** An observation for an update. `run` and `turn` are the values from when it began. */
   | { readonly kind: 'update-sight'; readonly run: string; readonly turn: number; readonly sight: UpdateSight }
   | { readonly kind: 'store'; readonly ok: boolean; readonly sentence: string }
-  /** Something outside the core that is to be reported and kept: a refused configuration, a late round. */
+  /**
+   * An event from outside the core that has to be reported and stored, such as a refused configuration or a late round.
+   */
   | {
       readonly kind: 'noted'
       readonly code: EventCode
       readonly sentence: string
       readonly host?: string
       readonly guest?: string
-      /** Where it is not that of the code. */
+      /** Overrides the default severity of the code. */
       readonly severity?: Severity
     }
   /**
-   * Another part says how it stands with one of its own alerts; nothing comes of saying the same again. After a start
-   * each says again how it stands: what it says nothing of stays as it was.
+   * Another component reports the state of one of its alerts. Repeating the same state has no effect. Components report
+   * again after a start, and alerts that they do not mention stay unchanged.
    */
   | {
       readonly kind: 'observed'
       readonly name: ObservedName
-      /** Which one, such as a channel; empty where there is only one. */
+      /** The subject of the alert, such as a channel. It is empty if the alert has only one instance. */
       readonly subject: string
       readonly holds: boolean
       /** Labels that the subject does not imply. An alert keeps those that it fired with. */
       readonly labels?: Readonly<Record<string, string>>
-      /** Why it holds, or how it ended. For people, without secrets. */
+      /** A message that says why the alert fires or how it ended. It never contains a secret. */
       readonly sentence: string
     }
   | { readonly kind: 'service-changes'; readonly changes: readonly ServiceChange[] }
@@ -398,7 +414,7 @@ export type FoundBreadcrumb = {
   readonly holdMs: number
 }
 
-/** What an operator may ask for. `by` is who asked, for the history. */
+/** A request from an operator. `by` identifies the operator in the history. */
 export type Order = { readonly by: string } & (
   | {
       readonly order: 'switch'
@@ -419,11 +435,14 @@ export type Order = { readonly by: string } & (
   | { readonly order: 'accept-device'; readonly device: string }
 )
 
-/** What the engine does after the commit. `probe` asks hosts outside the rounds and answers with a `probed` input. */
+/**
+ * An effect that the engine runs after the commit. `probe` probes hosts outside the rounds, and results in a `probed`
+ * input.
+ */
 export type Effect =
   | { readonly kind: 'command'; readonly command: Command }
   | { readonly kind: 'probe'; readonly hosts: readonly string[] }
-  /** Asked of the world only once it is committed; answers with an `action-result` input. */
+  /** A cluster action, which is sent only after the commit and results in an `action-result` input. */
   | { readonly kind: 'action'; readonly action: PlanAction }
   | { readonly kind: 'update-action'; readonly action: UpdateAction }
   | ({ readonly kind: 'wake-on-lan'; readonly host: string } & WakeOnLan)
@@ -441,16 +460,16 @@ export type Decision = {
   readonly state: State
   readonly changes: readonly Change[]
   readonly events: readonly Event[]
-  /** What goes to the alerts' inbox in the same transaction, in its order. */
+  /** The alert updates and notices to add to the inbox in the same transaction, in order. */
   readonly incoming: readonly Incoming[]
   readonly effects: readonly Effect[]
-  /** When to wake the core if nothing else happens before. */
+  /** The time of the next decision, unless an input arrives earlier. */
   readonly wakeAt?: At
 }
 
 export type Takeover = {
   readonly name: string
-  /** Who led before; missing for the first leader. */
+  /** The previous leader, or undefined for the first one. */
   readonly from?: string
   readonly leaseMs: number
   readonly breadcrumbs: readonly FoundBreadcrumb[]
@@ -459,11 +478,11 @@ export type Takeover = {
 export type PairInput = {
   readonly kind: 'pair'
   readonly pair: Omit<PairNow, 'aloneSince'>
-  /** What makes the local rows equal to those in etcd. */
+  /** The changes that make the local rows equal to those in etcd. */
   readonly rows?: readonly Change[]
   readonly takeover?: Takeover
-  /** Why the rows may be incomplete: nothing is switched automatically until an operator has looked. */
+  /** The reason why the rows may be incomplete. Automatic switching is then suspended until an operator resumes it. */
   readonly doubt?: string
-  /** etcd has seen a whole lease pass that this instance has not. */
+  /** Whether this instance was stalled: a whole lease expired in etcd without it noticing. */
   readonly stoodStill?: boolean
 }

@@ -1,40 +1,40 @@
-/** What the core needs to know of the UPSes and of the plan for a power failure. Times in milliseconds. */
+/** The configuration of the UPSes and the power failure plan, as the core needs it. Times are in milliseconds. */
 export type UpsPolicy = {
   readonly units: readonly UnitPolicy[]
   readonly hosts: readonly FedHost[]
-  /** In their order. Before the first of them is due everything is kept. */
+  /** The stages, in order. Everything keeps running until the first is due. */
   readonly stages: readonly StagePolicy[]
-  /** On battery for less than this is a blip: recorded, and nothing else. */
+  /** A shorter time on battery is recorded, but does not start the plan. */
   readonly debounceMs: number
-  /** Battery time that the plan never counts on. */
+  /** The battery runtime that the plan keeps in reserve. */
   readonly marginMs: number
-  /** How long a guest is given that names no `down=` itself, before it is stopped hard. */
+  /** The time that a guest without its own `down=` setting gets to shut down before it is force-stopped. */
   readonly guestDownMs: number
-  /** After this a node is shut down whatever its guests do. */
+  /** After this time, a node is shut down even if its guests are still running. */
   readonly guestDeadlineMs: number
-  /** What a node takes from the order to off, until that was learned. */
+  /** The assumed duration of a node's shutdown, until it has been measured. */
   readonly nodeDownMs: number
-  /** A node that is not off by then has not shut down: that is reported, and the plan goes on. */
+  /** A node that is not off after this time is reported, and the plan continues without it. */
   readonly nodeDeadlineMs: number
-  /** How long HA is given to let go of the watchdogs. */
+  /** The time that HA gets to release the watchdogs. */
   readonly haDeadlineMs: number
   /** Mains has to last this long before it counts as back. */
   readonly stableMs: number
   /** No host is switched on below this charge. */
   readonly returnChargePercent: number
-  /** How long after the return a host is given to start by its firmware's setting. */
+  /** The time that a host gets to start by its firmware setting after mains returns. */
   readonly firmwareWaitMs: number
-  /** A host that was switched on and is not alive by then is reported, and tried again. */
+  /** A host that does not respond this long after being switched on is reported and tried again. */
   readonly bootPatienceMs: number
-  /** Between OFF and ON of an outlet that starts a host which is down already. */
+  /** The off time when an outlet is cycled to start a host that is already down. */
   readonly outletHoldMs: number
 }
 
 export type UnitPolicy = {
   readonly name: string
-  /** With no reply for longer than this it counts as not responding: upsmon's DEADTIME. */
+  /** The UPS counts as not responding after this time without a reply, like DEADTIME in upsmon. */
   readonly deadMs: number
-  /** What it can carry, where the UPS does not report it. */
+  /** The capacity of the UPS, used if it does not report one. */
   readonly nominalWatts?: number
 }
 
@@ -42,24 +42,24 @@ export type UnitPolicy = {
 export type FedHost = {
   readonly host: string
   readonly units: readonly string[]
-  /** With several: on battery when any of them is, or only when all are. */
+  /** Whether a host with several UPSes counts as on battery when any of them is, or only when all are. */
   readonly onBatteryWhen: 'any' | 'all'
-  /** How it is shut down, in this order. Empty: it cannot be, which is reported. */
+  /** The shutdown methods, in order. An empty list means that the host cannot be shut down, which is reported. */
   readonly shutdownBy: readonly ('api' | 'ssh')[]
-  /** How it is switched on, in this order; each way is tried until it is alive. */
+  /** The start methods, which are tried in order until the host responds. */
   readonly startBy: readonly ('firmware' | 'wake' | 'outlet')[]
-  /** For the magic packet; without it a living node of its cluster sends one. */
+  /** The MAC address for Wake-on-LAN. Without it, a running node of the same cluster sends the packet. */
   readonly mac?: string
 }
 
 export type StagePolicy = {
   readonly name: string
-  /** It is due by whichever comes first. */
+  /** The stage is due as soon as any of these conditions is met. */
   readonly afterMs?: number
   readonly chargeBelowPercent?: number
   readonly runtimeBelowMs?: number
   /** Guests with one of these tags are shut down, wherever they run. */
   readonly shedTags: readonly string[]
-  /** Hosts that are shut down after that. */
+  /** The hosts that are shut down after the tagged guests. */
   readonly hosts: readonly string[]
 }

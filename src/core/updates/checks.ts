@@ -18,12 +18,15 @@ function stopIf(holds: boolean, code: string, sentence: string): Hold[] {
   return holds ? [{ code, sentence, lasting: true }] : []
 }
 
-/** A run waits for a power failure without a deadline, unlike for other holds. */
+/** Returns the hold for a power failure, if there is one. Unlike other holds, a run waits for it without a deadline. */
 export function powerObjection(state: State, now: At): Hold | undefined {
   return holdsOn(state, 'update', {}, now, ['battery'])[0]
 }
 
-/** Asked again before every action that takes the host further out of service. */
+/**
+ * Returns the cluster conditions that block an update. They are rechecked before every action that takes the host
+ * further out of service.
+ */
 export function clusterObjections(state: State, scene: Scene, now: At): Hold[] {
   const { site, node } = scene
   const { doubt, ha, tasks } = site
@@ -50,7 +53,7 @@ function nodeObjections(state: State, { site, node: own }: Scene): Hold[] {
   return site.nodes.flatMap(({ node, host = '', online, stopping, inMaintenance }) => {
     if (!online) return [{ code: 'node-offline', sentence: `${node} is offline.` }]
     return [
-      // Corosync takes seconds to miss a node; the probes may know sooner.
+      // Corosync takes seconds to notice a failed node, so the probes may detect it first.
       ...waitIf((state.hostsNow[host]?.failures ?? 0) > 0, 'node-offline', `${node} is not responding to probes.`),
       ...waitIf(stopping, 'node-stopping', `${node} is shutting down, or is restarting its HA service.`),
       ...waitIf(switched.includes(host), 'cycle-in-flight', `The power of ${node} is being switched.`),
@@ -63,7 +66,7 @@ function isDisarmedByUpdate(state: State): boolean {
   return liveRun(state)?.hosts.some(({ haRelease }) => haRelease?.way === 'disarm') === true
 }
 
-/** A single node has no quorum to lose, and no other node that could answer. */
+/** Checks that the cluster keeps quorum and stays observable without this node. A single node is exempt. */
 function quorumObjections(state: State, { site, node: { node } }: Scene): Hold[] {
   const { margin, nodes, ha } = site
   if (nodes.length === 1) return []
@@ -98,10 +101,13 @@ export function cephObjections({ ceph }: UpdateSite): Hold[] {
   return waitIf(troubles.length > 0, 'ceph', `Ceph is not healthy: ${list(troubles)}.`)
 }
 
-/** Asked only before a host is touched: its own update raises alerts and delays replication. */
+/**
+ * Returns the conditions that are checked only before a host is changed, because its own update raises alerts and
+ * delays replication.
+ */
 export function startObjections(state: State, policy: UpdatesPolicy, scene: Scene, now: At): Hold[] {
   const { site, node, alerts, patching } = scene
-  // Another instance may go down with this host, and etcd's majority with it.
+  // Another instance may go down with this host, which could cost etcd its majority.
   const isDegraded = state.alerts['WatchdogPairDegraded/']?.raised?.holds === true
   const { missingPrivileges: missing, replication } = site
   const stale = replication.filter(({ isStale }) => isStale).map(({ job }) => job)

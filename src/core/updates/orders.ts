@@ -14,7 +14,7 @@ import { endRun } from './steps/finish.ts'
 
 type Taken = { readonly ok: boolean; readonly code: string; readonly sentence: string }
 
-/** Exactly one answer for each order. */
+/** Handles an operator's request about updates. Each request gets exactly one response. */
 export function takeUpdateOrder(draft: Draft, order: UpdateOrder): void {
   const { ok, code, sentence } = take(draft, order)
   if (!ok) {
@@ -34,7 +34,7 @@ function take(draft: Draft, order: UpdateOrder): Taken {
   return order.order === 'resume' ? resume(draft, run, order) : abort(draft, run, order)
 }
 
-/** The canary goes first, and the watchdog's own host last even if it is the canary. */
+/** Creates a run. The canary goes first, and the watchdog's own host goes last even if it is the canary. */
 export function newRun(
   state: State,
   options: RunOptions,
@@ -117,7 +117,10 @@ function abort(draft: Draft, run: UpdateRun, { by, force = false }: { by: string
   return { ok: true, code: 'aborting', sentence }
 }
 
-/** After a stop a person has looked: deadlines and attempts begin again, and untouched hosts are checked again. */
+/**
+ * Returns the resumed run. If it had stopped itself, its deadlines and attempts are reset, and untouched hosts are
+ * checked again.
+ */
 function resumed(run: UpdateRun, now: At): UpdateRun {
   const going = { ...run, turn: run.turn + 1, paused: undefined, waiting: undefined }
   if (!hasStopped(run)) return going

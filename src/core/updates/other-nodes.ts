@@ -7,8 +7,8 @@ import type { RunEdit } from './run-edit.ts'
 const UPTIME_SLACK_S = 30
 
 /**
- * Stops the run when another node leaves the cluster. The update itself may be the cause, so its return does not make it
- * safe to go on. One that fenced itself while nobody had quorum shows only by its uptime.
+ * Stops the run when another node leaves the cluster. The update may be the cause, so the run stays stopped if the node
+ * returns. A node that fenced itself while the cluster had no quorum is detected by its uptime.
  */
 export function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
   const { host, cluster, startedAt, step, uptimes } = edit.host
@@ -19,7 +19,7 @@ export function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
     edit.setHost({ uptimes: Object.fromEntries(others.map(({ node, uptimeS }) => [node, uptimeS])) })
   const hasRebooted = ({ node, uptimeS }: UpdateNode) =>
     uptimeS > 0 && uptimeS + UPTIME_SLACK_S < (uptimes?.[node] ?? 0)
-  // An abort has to get past a node that is away, which has an alert of its own.
+  // An abort must continue despite an offline node, which has its own alert.
   const isAborted = edit.run.abortedBy !== undefined
   const gone = others.filter((node) => hasRebooted(node) || (!node.online && !isAborted))
   if (gone.length === 0) return
@@ -28,7 +28,10 @@ export function watchOtherNodes(edit: RunEdit, sight: UpdateSight): void {
   else edit.noteTrouble('node-offline', sentence)
 }
 
-/** A node that has just booted may have the vote of the QDevice before it sees any other node. */
+/**
+ * Reports whether all other nodes appear offline. A node that has just booted may have the QDevice's vote before it
+ * sees them.
+ */
 export function isAlone({ nodes }: UpdateSite, host: string): boolean {
   return nodes.length > 1 && nodes.every((node) => node.host === host || !node.online)
 }

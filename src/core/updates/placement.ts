@@ -10,8 +10,8 @@ import { volumeRefusal } from './volumes.ts'
 export type Placements = { readonly placements: readonly Placement[]; readonly objections: readonly Hold[] }
 
 /**
- * What becomes of each guest that runs on a host, in the order in which Proxmox would stop them. Each goes to the node
- * with the most memory left after those before it.
+ * Decides what happens to each running guest of a host, and lists them in Proxmox's shutdown order. Each guest goes to
+ * the node with the most remaining memory.
  */
 export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolean): Placements {
   const { site, node } = scene
@@ -39,13 +39,13 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
       const why = tie ?? list(others.map((other) => `${other.node} ${refusal(other)}`))
       const placement = unmoved(policy, scene, guest, why, reboots)
       placed.set(guest, placement)
-      // A node that is away may have room once it is back.
+      // An offline node may have room once it is back.
       const lasting = tie !== undefined || others.every(takesGuests)
       if (placement.way === 'blocked')
         objections.push({ code: 'guest-unmovable', sentence: placement.sentence, lasting })
       continue
     }
-    // HA's default scheduler counts services, and knows nothing of memory, storage or replication.
+    // HA's default scheduler only counts services, and ignores memory, storage and replication.
     const allowed = others.filter((other) => mobility.value.confinedTo?.includes(other.node) !== false)
     const isGood = (other: UpdateNode) => refusal(other) === undefined && (budgets.get(other) ?? 0) >= haBytes
     const byHa = guest.ha && allowed.every(isGood)
@@ -58,7 +58,10 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
   return { placements: inOrder.flatMap((guest) => placed.get(guest) ?? []), objections }
 }
 
-/** By what its guests may take, not by what they use now. */
+/**
+ * Returns the memory that a node can give to more guests, based on the configured memory of its guests rather than
+ * their current use.
+ */
 function budgetBytes(policy: UpdatesPolicy, site: UpdateSite, node: UpdateNode): number {
   return (node.memoryBytes * policy.maxMemoryPercent) / 100 - node.ownMemoryBytes - sumBytes(runningOn(site, node.node))
 }
@@ -79,7 +82,7 @@ function shutDownTag(policy: UpdatesPolicy, { tags }: UpdateGuest): string | und
   return tags.find((tag) => policy.shutDownTags.includes(tag))
 }
 
-/** Why it can go nowhere at all. */
+/** Returns why a guest cannot migrate to any node, or undefined if it can. */
 function tieOf(policy: UpdatesPolicy, guest: UpdateGuest, mobility: Mobility, scene: Scene): string | undefined {
   const tag = shutDownTag(policy, guest)
   if (tag !== undefined) return `it has the tag ${tag}`
@@ -92,13 +95,13 @@ function tieOf(policy: UpdatesPolicy, guest: UpdateGuest, mobility: Mobility, sc
   return `it has disks on local storage (${list(local)}), which only updates.localDisks: copy would move`
 }
 
-/** Why it cannot go to this node, to follow the node's name. */
+/** Returns why a guest cannot migrate to this node, as text that follows the node's name. */
 function refusalOf(guest: UpdateGuest, mobility: Mobility, target: UpdateNode, freeBytes: number): string | undefined {
   const { replicatedTo, memoryBytes } = guest
   if (!takesGuests(target)) return 'is not in service'
   if (guest.ha && mobility.confinedTo?.includes(target.node) === false) return 'is excluded by an HA rule'
   if (replicatedTo.length > 0 && !replicatedTo.includes(target.node)) return 'is not a target of its replication'
-  // Proxmox also holds a VM to jobs that are disabled or being removed (`prepare` in PVE/QemuMigrate.pm).
+  // For a VM, Proxmox also enforces jobs that are disabled or being removed (`prepare` in PVE/QemuMigrate.pm).
   const jobs = guest.guest.startsWith('qemu/') ? (guest.replicationJobs ?? []) : []
   const job = jobs.find((each) => each.target === target.node)
   if (job === undefined && jobs.length > 0) return 'is not a target of its replication'
@@ -120,7 +123,7 @@ function moved(guest: UpdateGuest, target: string, byHa: boolean): Placement {
 }
 
 function unmoved(policy: UpdatesPolicy, scene: Scene, guest: UpdateGuest, why: string, reboots: boolean): Placement {
-  // In maintenance HA would try to move one of its own for ever.
+  // An HA guest cannot stay, because in maintenance HA would try to move it forever.
   if (!reboots && !guest.ha) return placement(guest, 'stay', `keeps running, since there is no reboot and ${why}`)
   const comesBack = guest.onboot && !guest.ha
   if (guest.runsWatchdog && !comesBack) {
@@ -131,7 +134,8 @@ function unmoved(policy: UpdatesPolicy, scene: Scene, guest: UpdateGuest, why: s
     const advice = `To have it shut down meanwhile, ${tag}set updates.unmovableGuests: shut-down`
     return placement(guest, 'blocked', `cannot leave ${scene.host}: ${why}. ${advice}`)
   }
-  // On the watchdog's own host any of them may be the watchdog, which nobody would start again.
+  // On the watchdog's own host, any guest may be running the watchdog, and nothing would start it again after a
+  // shutdown.
   if ((guest.runsWatchdog || scene.runsWatchdog) && comesBack) {
     return placement(guest, 'with-host', `stops and starts with the reboot: ${why}`)
   }

@@ -18,14 +18,14 @@ import { sinceMs, sinceStartMs } from '../state/since.ts'
 import type { At } from '../time.ts'
 
 export const MAX_ATTEMPTS = 3
-/** Proxmox lists a change, and HA takes up an order, within two rounds of ten seconds. */
+/** Proxmox shows a change, and HA acts on a command, within two rounds of ten seconds. */
 export const SETTLE_MS = 30_000
 const BRIEF_WAIT_MS = 5 * 60_000
 const ACTION_LIMIT_MS = 10 * 60_000
-/** A deadline that passed while the watchdog was down does not count before it has had a good look. */
+/** Deadlines do not expire this soon after a start, so that the watchdog can first observe the cluster. */
 const START_GRACE_MS = 2 * 60_000
 
-/** The live run during one decision. Every change goes straight into the draft. */
+/** Edits the active run during one decision. Every change is written straight to the draft. */
 export class RunEdit {
   readonly draft: Draft
   readonly policy: UpdatesPolicy
@@ -41,7 +41,7 @@ export class RunEdit {
     return this.draft.state.updateRuns[this.#id] as UpdateRun
   }
 
-  /** A live run always has one: it ends with its last host. */
+  /** The current host. An active run always has one, because it ends with its last host. */
   get host(): HostUpdate {
     return currentHost(this.run) as HostUpdate
   }
@@ -73,7 +73,7 @@ export class RunEdit {
     if (!this.host.notes.includes(sentence)) this.setHost({ notes: [...this.host.notes, sentence] })
   }
 
-  /** Putting the host back into service goes on; the run stops after that. */
+  /** Records a problem that stops the run after the host has been put back into service. */
   noteTrouble(code: string, sentence: string): void {
     if (this.host.notes.includes(sentence)) return
     this.note(sentence)
@@ -89,12 +89,12 @@ export class RunEdit {
     stopRun(this.draft, this.run, code, sentence)
   }
 
-  /** Waits without a deadline, for what ends by itself or has an alert of its own. */
+  /** Waits without a deadline, for a condition that ends by itself or has its own alert. */
   rest(code: string, sentence: string): void {
     if (this.run.waiting?.sentence !== sentence) this.set({ waiting: { code, sentence } })
   }
 
-  /** The deadline runs from the last progress, so reasons that take turns do not extend it. */
+  /** Waits with a deadline. It counts from the last progress, so alternating reasons do not extend it. */
   wait(code: string, sentence: string, deadlineMs = this.#deadlineMs()): void {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
@@ -102,7 +102,7 @@ export class RunEdit {
     else if (waiting?.sentence !== sentence || waiting.since !== since) this.set({ waiting: { code, sentence, since } })
   }
 
-  /** For what may be an outage, whose alerts the update mutes: a person is called within minutes. */
+  /** Waits for a few minutes at most. Use it for a possible outage, because the update suppresses the host's alerts. */
   waitBriefly(code: string, sentence: string): void {
     const { waiting } = this.run
     const since = waiting?.since ?? this.draft.now
@@ -118,7 +118,7 @@ export class RunEdit {
     return movesGuests ? this.policy.migrationDeadlineMs : this.policy.waitDeadlineMs
   }
 
-  /** Whether anything objects. If so, the run now waits or has stopped. */
+  /** Reports whether there are objections. If so, the run waits, or stops if one of them needs an operator. */
   isHeldBy(objections: readonly Hold[]): boolean {
     const lasting = objections.filter((objection) => objection.lasting)
     const shown = lasting.length > 0 ? lasting : objections
@@ -129,21 +129,21 @@ export class RunEdit {
     return true
   }
 
-  /** Whether this was the last action, and was acknowledged. */
+  /** Reports whether this was the last action and it was acknowledged. */
   hasDone(work: UpdateWork): boolean {
     const { lastAction } = this.run
     return lastAction?.what === describeWork(work, this.host) && lastAction.taken === true
   }
 
-  /** The last action may not show yet. */
+  /** Reports whether the effect of the last action may not be visible yet. */
   isSettling(): boolean {
     const { lastAction } = this.run
     return lastAction !== undefined && !mayRetry(this.draft, lastAction)
   }
 
   /**
-   * Sends an action whose effect is not visible yet, or gives its last attempt time to show. `marks` are stored with it.
-   * Returns the reason once the attempts are used up.
+   * Sends an action, or waits for its last attempt to take effect. `marks` are stored with the action. Returns an error
+   * message once the attempts are used up.
    */
   tryTo(work: UpdateWork, marks: Partial<HostUpdate> = {}): string | undefined {
     const { draft, run } = this
@@ -181,14 +181,14 @@ export class RunEdit {
   }
 }
 
-/** Returns the last action after its result has arrived, or was given up. */
+/** Returns the last action, updated with its result or its timeout. */
 export function withResult(draft: Draft, last: SentAction, result: ActionResult): SentAction {
   const { id, what, subject } = last
   const { epoch } = metaOf(draft.state)
   return { ...endAttempt(draft, last, result, () => SETTLE_MS), id, what, subject, epoch, at: draft.now, result }
 }
 
-/** Pauses the run and calls a person. The first reason stands until it is resumed. */
+/** Pauses the run and alerts the operator. The first reason is kept until the run is resumed. */
 export function stopRun(draft: Draft, run: UpdateRun, code: string, reason: string): void {
   if (hasStopped(run)) return
   const sentence = reason + quorumAdvice(currentHost(run))

@@ -6,7 +6,7 @@ import type { HostUpdate } from '../state/features/updates.ts'
 import { feedsOf } from '../state/initial.ts'
 import type { State } from '../state/types.ts'
 
-/** A sight as it concerns one host. */
+/** The part of an observation that concerns one host. */
 export type Scene = HostSight & {
   readonly host: string
   readonly site: UpdateSite
@@ -16,7 +16,7 @@ export type Scene = HostSight & {
   readonly runsWatchdog: boolean
 }
 
-/** With the inside of the host, which nothing is begun without. */
+/** A host's observation together with the facts read over SSH, which are required to begin any work. */
 export type FullScene = Scene & { readonly facts: HostFacts }
 
 type Seen<Found> = Result<{ scene: Found }, Hold & { readonly ok: false }>
@@ -52,7 +52,7 @@ export function fullSceneOf(state: State, sight: UpdateSight, host: HostUpdate):
   if (!seen.ok) return seen
   const { inspected } = seen.scene
   if (inspected.ok) return { ok: true, scene: { ...seen.scene, facts: inspected.facts } }
-  // Once the host is touched, a lost connection is no reason to leave it out of service.
+  // Once work on the host has begun, a lost connection must not leave it out of service.
   return { ok: false, code: 'ssh', sentence: inspected.sentence, lasting: host.startedAt === undefined }
 }
 

@@ -14,21 +14,24 @@ export type SiteSources = {
   readonly hostOf: (node: string) => string | undefined
   readonly ownAddresses: readonly string[]
   readonly permissions?: Permissions
-  /** The answers of each node about its own storages since `readSince`. */
+  /** The status that each node has reported for its own storages since `readSince`. */
   readonly ownStorages?: Readonly<Record<string, readonly StorageStatus[] | undefined>>
   /** The status of failed tasks with the reason from their logs, by task ID. */
   readonly explained?: ReadonlyMap<string, string>
-  /** Readings from before this do not count. */
+  /** Readings from before this time are ignored. */
   readonly readSince: At
 }
 
 const ESSENTIAL: readonly Section[] = ['status', 'resources', 'ha', 'tasks']
 const OF_QUORUM: readonly Section[] = ['votes', 'qdevice']
-/** What is read again for each sight. */
+/** The sections that are read again for each observation. */
 export const SITE_SECTIONS: readonly Section[] = [...ESSENTIAL, ...OF_QUORUM, 'replication', 'ceph']
 const REPLICATION_SLACK_S = 600
 
-/** Undefined unless a node with quorum has just reported all that is essential. */
+/**
+ * Returns the cluster's state for an update, or undefined unless a node with quorum has just reported every essential
+ * section.
+ */
 export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateSite | undefined {
   const { margin, sections } = model
   const maxAgeMs = elapsedMs(sources.readSince, model.at)
@@ -79,7 +82,7 @@ export function updateSiteOf(model: ClusterModel, sources: SiteSources): UpdateS
 const MOVES_OR_STARTS = ['qmigrate', 'vzmigrate', 'qmstart', 'vzstart']
 const FAILURE_RECENT_S = 3_600
 
-/** Returns the last migration or start of each guest of HA if it has failed lately, by VMID. */
+/** Returns the last migration or start of each HA guest, by VMID, if it failed recently. */
 export function failedHaTasks({ tasks, ha, at }: ClusterModel): ReadonlyMap<number, Task> {
   const managed = new Set(ha?.value.services.map(({ sid }) => sid.split(':')[1]))
   const ended = tasks.filter((task) => MOVES_OR_STARTS.includes(task.type) && managed.has(task.id) && !isRunning(task))
@@ -121,7 +124,7 @@ function isStale({ failures, lastSyncS, nextSyncS, durationS, fresh }: Replicati
 function missingPrivileges({ nodes }: ClusterModel, permissions: Permissions | undefined, hasCeph: boolean): string[] {
   if (permissions === undefined) return []
   const major = majorOf(nodes.map(({ version }) => version))
-  // Without `views` guests are hidden, and a full host looks empty.
+  // Without the `views` privileges, guests are hidden and a full host looks empty.
   return (['views', 'host-updates', ...(hasCeph ? (['ceph-flags'] as const) : [])] as const)
     .flatMap((feature) => missingFor(feature, permissions, major))
     .map(({ privilege, path }) => `${privilege} on ${path}`)

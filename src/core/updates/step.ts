@@ -22,7 +22,7 @@ import { awaitBoot, reboot } from './steps/reboot.ts'
 import { leaveMaintenance, returnGuests, startGuests } from './steps/restore.ts'
 import { unitOf, upgrade, watchUpgrade } from './steps/upgrade.ts'
 
-/** An older sight shows no cluster: the process has stood still, or the API is too slow to act on. */
+/** The cluster data of an older observation is discarded, because the process was stalled or the API is too slow. */
 const SIGHT_FRESH_MS = 2 * 60_000
 const CHECK_FRESH_MS = 10 * 60_000
 const LOST: ActionResult = { outcome: 'unclear', code: 'timeout', sentence: 'The action timed out.' }
@@ -33,8 +33,8 @@ const RESTARTED: ActionResult = {
 }
 
 /**
- * Rolling updates: look, decide, act, and look again. One action is out at a time, and each rests on a sight that was
- * begun after the last one had ended. Runs after the plan for power failures and before recovery.
+ * Advances the rolling update. One action is in flight at a time, and each is based on an observation that began after
+ * the previous action ended. It runs after the power failure plan and before recovery.
  */
 export function stepUpdates(draft: Draft, input: Input): void {
   if (input.kind === 'update-order') takeUpdateOrder(draft, input.order)
@@ -64,7 +64,10 @@ function stepRun(draft: Draft, run: UpdateRun, input: Input): void {
   }
 }
 
-/** Such a host may run guests for days, so it needs its alerts and its recovery back. */
+/**
+ * Reports whether a host has come up after the run stopped waiting for it. It may run guests for days, so it needs its
+ * alerts and recovery back.
+ */
 function isUpAfterStop(state: State, run: UpdateRun): boolean {
   const host = currentHost(run)
   if (!hasStopped(run) || host?.step !== 'booting' || host.upSinceStop) return false
@@ -72,7 +75,7 @@ function isUpAfterStop(state: State, run: UpdateRun): boolean {
   return seen?.verdict === 'up' && seen.failures === 0 && seen.wedgedRounds === 0
 }
 
-/** What the next decision needs; undefined where no sight would change anything. */
+/** Returns what to observe for the next decision, or undefined if no observation could change anything. */
 export function wantedSight(state: State, run: UpdateRun, now: At): WantedSight | undefined {
   const current = currentHost(run)
   if (current === undefined || (run.lastAction !== undefined && run.lastAction.result === undefined)) return undefined
@@ -90,12 +93,15 @@ export function wantedSight(state: State, run: UpdateRun, now: At): WantedSight 
   return [{ host, cluster, mobility: step === 'entering-maintenance' || step === 'draining' }]
 }
 
-/** An operator's pause does not end the watch over a reboot: nobody else would report that it hangs. */
+/**
+ * Reports whether the run does nothing for now. A reboot is still monitored during an operator's pause, because nothing
+ * else would report a hang.
+ */
 function isIdle(run: UpdateRun, { step }: HostUpdate): boolean {
   return hasStopped(run) || (run.paused !== undefined && step !== 'booting')
 }
 
-/** One step of the current host. */
+/** Advances the current host by one step. */
 export function advance(edit: RunEdit, sight: UpdateSight): void {
   const { run, host } = edit
   const { state, now } = edit.draft
@@ -135,7 +141,10 @@ export function advance(edit: RunEdit, sight: UpdateSight): void {
   }
 }
 
-/** An abort is an operator's order, which a pause of automatic actions does not hold back. */
+/**
+ * Reports whether the run may act. An abort is an operator's request, so a pause of automatic actions does not block
+ * it.
+ */
 function mayAct(edit: RunEdit): boolean {
   const { state, now } = edit.draft
   const purpose = edit.run.abortedBy === undefined ? 'update' : 'update-undo'
@@ -150,7 +159,7 @@ function withHost(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene
   else edit.waitBriefly(seen.code, seen.sentence)
 }
 
-/** A step that takes the host further out of service. */
+/** Runs a step that takes the host further out of service. */
 function takeOut(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: FullScene) => void): void {
   if (edit.run.abortedBy !== undefined) return edit.go('starting-guests', { keptStopped: undefined })
   withHost(edit, sight, (_, scene) => {
@@ -158,7 +167,7 @@ function takeOut(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene:
   })
 }
 
-/** A step that puts it back, which needs only the host to be a member. */
+/** Runs a step that puts the host back into service, which only requires the host to be online. */
 function putBack(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene: Scene) => void): void {
   if (!mayAct(edit)) return
   const seen = sceneOf(edit.draft.state, sight, edit.host)
@@ -167,7 +176,10 @@ function putBack(edit: RunEdit, sight: UpdateSight, step: (edit: RunEdit, scene:
   else step(edit, seen.scene)
 }
 
-/** Keeps recovery away from the current host. A paused run lets go, unless dpkg or a reboot is under way. */
+/**
+ * Keeps recovery from acting on the current host. A paused run releases the host, unless dpkg or a reboot is in
+ * progress.
+ */
 function keepLease(draft: Draft): void {
   const run = liveRun(draft.state)
   const host = run && currentHost(run)

@@ -22,7 +22,7 @@ export function volumeRefusal(guest: UpdateGuest, volume: Volume, source: Update
   const name = id.slice(storage.length + 1)
   const base = /(base(?:vol)?-\d+-[^/]*)\//.exec(name)?.[1]
   if (base !== undefined) return `its local disk ${id} is a linked clone of ${base}`
-  // On a directory storage the folder names the owner, and on the others the volume's name does.
+  // On a directory storage, the folder identifies the owning guest. On other storages, the volume name does.
   const owner = /^(?:(?:vm|base|subvol|basevol)-)?(\d+)[-/]/.exec(name)?.[1]
   if (owner !== undefined && owner !== vmid) return `its local disk ${id} belongs to guest ${owner}`
   if (type !== '' && !COPYABLE.includes(type)) return `Proxmox cannot copy ${id} from a local storage of type ${type}`

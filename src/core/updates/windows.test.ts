@@ -14,7 +14,7 @@ test.each([
   ['fri-mon 2:00-3:00', at('tue', 2), 72 * 60],
   ['tue, thu 02:00-03:00', at('wed', 2), 24 * 60],
   ['daily 00:00-24:00', at('wed', 23, 59), 0],
-])('%s, at minute %i of the week, opens in %i minutes', (text, minute, expected) => {
+])('the window %s, at minute %i of the week, opens in %i minutes', (text, minute, expected) => {
   expect(opensInMs(windows(text), minute)).toBe(expected * 60_000)
 })
 
@@ -26,9 +26,9 @@ test.each([
   'sat 02:00-02:00',
   'sat 2:00-24:01',
   'sat, 2:00-3:00',
-])('“%s” is not a window', (text) => expect(parseWindow(text)).toBeUndefined())
+])('“%s” is rejected as an update window', (text) => expect(parseWindow(text)).toBeUndefined())
 
-test('a window starts one run, even in the night in which an hour comes twice', () => {
+test('a window starts only one run, even on the night when the clocks go back', () => {
   const sunday = windows('sunday 02:00-05:00')
   expect(isRunDue(sunday, at('sun', 2), 86_400_000)).toBe(true)
   expect(isRunDue(sunday, at('sun', 2), 3_600_000)).toBe(false)

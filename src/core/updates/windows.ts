@@ -5,7 +5,10 @@ const DAY_MINUTES = 24 * 60
 const WEEK_MINUTES = 7 * DAY_MINUTES
 const FORM = /^([a-z, -]+) ([01]?\d|2[0-3]):([0-5]\d) ?- ?([01]?\d|2[0-3]|24(?=:00)):([0-5]\d)$/
 
-/** `saturday 02:00-05:00`, `mon-fri 22:00-01:00`, `sat,sun 1:00-6:00`, `daily 03:00-04:00`; else undefined. */
+/**
+ * Parses a window such as `saturday 02:00-05:00`, `mon-fri 22:00-01:00`, `sat,sun 1:00-6:00` or `daily 03:00-04:00`.
+ * Returns undefined if it is invalid.
+ */
 export function parseWindow(text: string): Window | undefined {
   const [, named, ...times] = FORM.exec(text.trim().toLowerCase()) ?? []
   const days = named?.split(',').map((part) => daysOf(part.trim()))
@@ -26,12 +29,12 @@ function daysOf(range: string): number[] {
   return Array.from({ length: ((last - first + 7) % 7) + 1 }, (_, offset) => (first + offset) % 7)
 }
 
-/** 0 for `monday` or `mon`; -1 for anything that is not a day. */
+/** Returns the index of a weekday, with 0 for `monday` or `mon`, or -1 if the name is not a day. */
 export function dayOf(name: string): number {
   return DAYS.findIndex((day) => name === day || name === day.slice(0, 3))
 }
 
-/** For how many minutes a window has been open; undefined while all are closed. */
+/** Returns for how many minutes a window has been open, or undefined if all are closed. */
 function openForMinutes(windows: readonly Window[], minuteOfWeek: number): number | undefined {
   const open = windows.flatMap(({ opens, minutes }) =>
     opens.map((at) => minutesBetween(at, minuteOfWeek)).filter((since) => since < minutes),
@@ -39,13 +42,19 @@ function openForMinutes(windows: readonly Window[], minuteOfWeek: number): numbe
   return open.length === 0 ? undefined : Math.max(...open)
 }
 
-/** 0 while a window is open, and where there are none. By the local clock: off by an hour across a change of DST. */
+/**
+ * Returns the time until the next window, or 0 if one is open or none is configured. It is off by an hour across a DST
+ * change.
+ */
 export function opensInMs(windows: readonly Window[], minuteOfWeek: number): number {
   if (windows.length === 0 || openForMinutes(windows, minuteOfWeek) !== undefined) return 0
   return Math.min(...windows.flatMap(({ opens }) => opens.map((at) => minutesBetween(minuteOfWeek, at)))) * 60_000
 }
 
-/** One automatic run for each window. The extra hour covers the night in which the clocks go back. */
+/**
+ * Reports whether an automatic run is due, which happens once per window. The extra hour covers the night when the
+ * clocks go back.
+ */
 export function isRunDue(windows: readonly Window[], minuteOfWeek: number, sinceLastRunMs: number): boolean {
   const openMinutes = openForMinutes(windows, minuteOfWeek)
   return openMinutes !== undefined && sinceLastRunMs > (openMinutes + 61) * 60_000

@@ -10,10 +10,13 @@ import type { OutageEdit } from './outage-edit.ts'
 
 const FIRST_AGAIN_MS = 5_000
 const LAST_AGAIN_MS = 60_000
-/** After an order to shut down was taken it is repeated only if the host lives on for as long as this. */
+/** An accepted shutdown command is repeated only if the host is still alive after this time. */
 const TAKEN_AGAIN_MS = 60_000
 
-/** What came of an action, for whoever asked it. An answer that nobody waits for any more changes nothing. */
+/**
+ * Routes the result of an action to the host, cluster or guest that sent it. The result of a superseded action is
+ * ignored.
+ */
 export function takeAnswer(edit: OutageEdit, action: string, result: ActionResult): void {
   for (const host of edit.hosts()) {
     if (host.ask.errand === action) return answerHost(edit, host, result)
@@ -32,7 +35,10 @@ export function takeAnswer(edit: OutageEdit, action: string, result: ActionResul
   }
 }
 
-/** An unclear action may have worked. Repeating it is harmless, but waits longer than after a certain failure. */
+/**
+ * An action with an unclear outcome may have worked. Repeating it is harmless, but the backoff is longer than after a
+ * definite failure.
+ */
 const backoff: Backoff = (outcome, attempts) => {
   if (outcome === 'done') return TAKEN_AGAIN_MS
   const waitMs = Math.min(LAST_AGAIN_MS, FIRST_AGAIN_MS * 2 ** Math.min(attempts - 1, 6))
@@ -65,11 +71,11 @@ function answerGuest(edit: OutageEdit, guest: GuestProgress, result: ActionResul
   const key = guestKey(guest)
   if (result.outcome !== 'done') {
     edit.setGuest(key, { ...guest, ask })
-    // What is unclear may yet follow the order: it is waited for.
+    // After an unclear outcome the action may still take effect, so the plan keeps waiting for the guest.
     if (result.outcome === 'failed') noteHeldUp(edit, key, result.sentence)
     return
   }
   if (guest.step === 'stopping') return noteStopped(edit, guest)
-  // That it runs is seen: HA takes the order, and starts it in its own time.
+  // The guest counts as started only once it is seen running, because HA accepts the command and starts it later.
   edit.setGuest(key, { ...guest, ask })
 }

@@ -10,7 +10,7 @@ import type { At } from '../time.ts'
 
 const MAX_STORY = 200
 
-/** The row of a power failure while one decision is being made; it is put once, in the end. */
+/** Edits the record of a power failure during one decision. The record is written once, at the end. */
 export class OutageEdit {
   readonly draft: Draft
   readonly policy: UpsPolicy
@@ -68,7 +68,7 @@ export class OutageEdit {
     return this.state.powerSites[cluster]
   }
 
-  /** Every host of the failure, in the order of the configuration. */
+  /** Returns all hosts of the power failure, in configuration order. */
   hosts(): readonly HostProgress[] {
     return Object.values(this.outage.hosts)
   }
@@ -77,7 +77,7 @@ export class OutageEdit {
     return guestsByHost(this.outage.guests).get(host) ?? []
   }
 
-  /** Reported, and kept with the failure for its report. */
+  /** Reports an event, and also stores it in the record of the power failure. */
   report(code: EventCode, sentence: string, about: Omit<Partial<Event>, 'code' | 'sentence' | 'at'> = {}): void {
     this.draft.report(code, sentence, about)
     const story = [...this.outage.story, { at: this.now, sentence }]

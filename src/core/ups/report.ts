@@ -10,7 +10,7 @@ import type { OutageEdit } from './outage-edit.ts'
 const KEPT = 50
 const WATT_MS_PER_WH = 3_600_000
 
-/** The failure is over: reported as one report, and kept. */
+/** Ends the power failure, reports its summary, and keeps its record. */
 export function endOutage(edit: OutageEdit): void {
   edit.set({ phase: 'over', endedAt: edit.now })
   const sentence = reportOf(edit.outage)
@@ -25,12 +25,12 @@ function oldest(state: State): readonly string[] {
   return byAge.slice(0, Math.max(0, ended.length - KEPT + 1)).map(({ id }) => id)
 }
 
-/** Everything that ran before runs again. */
+/** Reports whether everything that ran before the power failure is running again. */
 export function isWhole(outage: PowerOutage): boolean {
   return missingOf(outage).length === 0
 }
 
-/** What did not come back, by name. */
+/** Lists the hosts, guests and settings that were not restored. */
 export function missingOf({ hosts, guests, clusters }: PowerOutage): readonly string[] {
   return [
     ...Object.values(clusters).flatMap((cluster) => [
@@ -46,13 +46,13 @@ export function missingOf({ hosts, guests, clusters }: PowerOutage): readonly st
   ]
 }
 
-/** Energy taken from the batteries, in watt-hours; undefined where no UPS reported its power. */
+/** Returns the energy drawn from the batteries in watt-hours, or undefined if no UPS reported its power. */
 export function energyWh({ units }: PowerOutage): number | undefined {
   const sum = Object.values(units).reduce((all, { wattMs }) => all + wattMs, 0)
   return sum === 0 ? undefined : sum / WATT_MS_PER_WH
 }
 
-/** One paragraph for people: times, energy, who went down when, what did not come back. */
+/** Summarizes a power failure: its duration, the energy used, when each host went down, and what did not come back. */
 export function reportOf(outage: PowerOutage): string {
   const { startedAt, endedAt, mainsBackAt, units, hosts } = outage
   const onBattery = Object.values(units).map(({ unit, onBatteryMs, earlierMs = 0, lowestChargePercent }) => {

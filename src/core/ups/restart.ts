@@ -4,8 +4,8 @@ import type { At } from '../time.ts'
 import type { OutageEdit } from './outage-edit.ts'
 
 /**
- * A new process goes on where an earlier one was: what was out is asked again, since its answer went elsewhere. After a
- * boot of our own machine an order to shut down is a latch, and the host that runs the watchdog is up whatever was planned.
+ * Resumes a power failure after a restart. Actions that were in flight are resent, because their results are lost.
+ * After a reboot, a stored forced shutdown is no longer obeyed, and the watchdog's own host is known to be up.
  */
 export function takeOverOutage(edit: OutageEdit): void {
   const { now } = edit
@@ -29,7 +29,7 @@ export function takeOverOutage(edit: OutageEdit): void {
   edit.draft.wakeIn(0)
 }
 
-/** Some of it was written in another boot. */
+/** Reports whether part of the record was written in another boot. */
 function wasElsewhere(edit: OutageEdit): boolean {
   return edit.hosts().some(({ since }) => since.bootId !== edit.now.bootId)
 }
@@ -38,7 +38,7 @@ function clamped(edit: OutageEdit): Partial<OutageEdit['outage']> {
   const { now, outage } = edit
   const units: Record<string, OutageUnit> = {}
   for (const unit of Object.values(outage.units)) {
-    // What passed while nobody watched counts as on battery only as far as the clock shows.
+    // The time during which the watchdog was down counts as on battery only as far as the clock shows it.
     const since = unit.since === undefined ? {} : { since: notAhead(unit.since, now) }
     units[unit.unit] = { ...unit, ...since, meteredAt: undefined }
   }
@@ -65,12 +65,15 @@ function resumed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
   const isOurs = state.policy.hosts.find(({ name }) => name === host.host)?.runsHere === true
   const wasOn = host.since.bootId === now.bootId
   const isGoing = host.step === 'preparing' || host.step === 'stopping-guests' || host.step === 'shutting-down'
-  // We run, so it has booted since.
+  // The watchdog is running, so its host has rebooted since.
   if (isOurs && !wasOn && isGoing) return { ...part, step: 'off', offAt: notAhead(host.since, now) }
   return part
 }
 
-/** Its packet may have left just before; an earlier version did not write down when. */
+/**
+ * Reports whether a Wake-on-LAN packet may have been sent just before the restart. An earlier version did not record
+ * the time.
+ */
 function mayHaveSwitchedOn({ step, ask, switchedOnAt }: HostProgress): boolean {
   return step === 'starting' && ask.attempts > 0 && (ask.errand !== undefined || switchedOnAt === undefined)
 }
@@ -85,7 +88,7 @@ function again(ask: Attempt): Attempt {
   }
 }
 
-/** A clock that was set back makes what has happened lie ahead: it is taken to have happened just now. */
+/** Clamps a time from an earlier boot to now, because it lies in the future if the clock was set back. */
 function notAhead(at: At, now: At): At {
   return at.bootId !== now.bootId && at.wallMs > now.wallMs ? now : at
 }

@@ -12,9 +12,11 @@ import { bringBack, endOwnRequests, isOutOfPatience, mayStart } from './hosts/br
 import type { OutageEdit } from './outage-edit.ts'
 import { endOutage } from './report.ts'
 
-/** After this what is not back is left to recovery and to people, who have been notified long before. */
+/**
+ * After this time, anything that is still down is left to recovery and to the operators, who were notified long before.
+ */
 const MAX_RETURN_MS = 24 * 3_600_000
-/** HA is armed, and guests are started, without a node that does not come, after this many times its patience. */
+/** After this multiple of the boot timeout, HA is armed and guests are started even if a node is missing. */
 const PATIENCES = 3
 
 const REPLICATE_LIMIT_MS = 20_000
@@ -23,7 +25,7 @@ const CATCH_UP_MS = 30 * 60_000
 const NOBODY_SAYS =
   'No UPS reports that mains is back, but no battery can have lasted this long. The machine that runs upsd may be off.'
 
-/** Mains is there, or has failed again: the way from the plan to the return and back. */
+/** Switches between the shutdown and restart phases as mains fails and returns. */
 export function followMains(edit: OutageEdit): void {
   if (edit.outage.phase === 'on-battery') return mayReturn(edit)
   if (isOnBatteryAgain(edit)) relapse(edit)
@@ -44,7 +46,7 @@ function isOnBatteryAgain(edit: OutageEdit): boolean {
 
 function mayReturn(edit: OutageEdit): void {
   const { policy, outage, state, now } = edit
-  // By the last word, heard by this process or not: the return waits for a UPS that says that mains is there.
+  // The last known status counts, even if an earlier process read it, so the restart waits for a UPS to report mains.
   const isCarried = edit.hosts().some(({ fed }) => isOrderedDown(state, fed) || onBattery(state, policy, fed, now))
   if (isCarried) {
     if (outage.mainsBackAt !== undefined) edit.set({ mainsBackAt: undefined })
@@ -82,7 +84,7 @@ function beginReturn(edit: OutageEdit): void {
   edit.report('power-returning', `${why}: ${what}.`)
 }
 
-/** The same failure goes on: there is never a second plan beside it. */
+/** Returns to the shutdown phase. The same power failure continues, so two plans never run at once. */
 function relapse(edit: OutageEdit): void {
   edit.report(
     'power-relapsed',
@@ -104,7 +106,10 @@ function relapse(edit: OutageEdit): void {
   }
 }
 
-/** The stages count from here: the battery has been charged meanwhile, and what it has left is asked besides. */
+/**
+ * Restarts the time on battery for the stages. The battery has recharged in the meantime, and its remaining runtime is
+ * checked separately.
+ */
 function restartedUnits({ outage, state, now }: OutageEdit): Record<string, OutageUnit> {
   const units: Record<string, OutageUnit> = {}
   for (const unit of Object.values(outage.units)) {
@@ -114,7 +119,10 @@ function restartedUnits({ outage, state, now }: OutageEdit): Record<string, Outa
   return units
 }
 
-/** What is up is watched again from the start; what was only being started may be on its way: it is looked at. */
+/**
+ * Resets a host after mains fails again. One that is up starts over, and one that was starting counts as off until it
+ * replies.
+ */
 function relapsed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
   endOwnRequests(edit, host.host)
   const fresh = { since: edit.now, ask: NO_ATTEMPT, startBegunAt: undefined, way: undefined, wayAt: undefined }
@@ -124,7 +132,7 @@ function relapsed(edit: OutageEdit, host: HostProgress): Partial<HostProgress> {
   return { ...fresh, step: 'off', offAt: host.offAt ?? edit.now, rounds: undefined }
 }
 
-/** One step of the return: nodes, then HA and Ceph, then guests and replication, then the report. */
+/** Advances the restart: first nodes, then HA and Ceph, then guests and replication, and finally the report. */
 export function comeBack(edit: OutageEdit): void {
   if (!edit.outage.dryRun) bringBack(edit)
   const since = edit.outage.returningAt ?? edit.now
@@ -132,7 +140,7 @@ export function comeBack(edit: OutageEdit): void {
   const isPatient = passedMs < PATIENCES * edit.policy.bootPatienceMs
   if (isPatient) edit.draft.wakeIn(PATIENCES * edit.policy.bootPatienceMs - passedMs)
   const missing = edit.hosts().filter(({ step }) => step !== 'on' && step !== 'running')
-  // Who had every chance to start keeps HA and guests of the others waiting no longer.
+  // A host whose start attempts have all timed out no longer delays HA and the other guests.
   if (isPatient && missing.some((host) => !isOutOfPatience(edit, host))) return
   if (missing.length > 0) reportStuck(edit, missing)
   const clusters = Object.keys(edit.outage.clusters)
@@ -146,7 +154,9 @@ export function comeBack(edit: OutageEdit): void {
   if (isHealthy || passedMs >= MAX_RETURN_MS) endOutage(edit)
 }
 
-/** Whether every replication job has run since the failure; those that have not are run now, one after the other. */
+/**
+ * Runs the replication jobs that have not run since the power failure, one at a time. Returns true once all have run.
+ */
 function catchUp(edit: OutageEdit): boolean {
   const { outage, now } = edit
   const since = outage.returningAt ?? now
@@ -172,7 +182,7 @@ function catchUp(edit: OutageEdit): boolean {
   return isDone
 }
 
-/** Only where something was shut down is there anything to catch up. */
+/** Returns the clusters in which a node was shut down, because only their replication can be behind. */
 function clustersOf(edit: OutageEdit): readonly string[] {
   const down = edit.hosts().filter(({ shutdownAt }) => shutdownAt !== undefined)
   return [...new Set(down.map(({ cluster }) => cluster))]

@@ -7,35 +7,35 @@ import type { FedHost, UpsPolicy } from '../state/ups-policy.ts'
 import { votesWithout } from './ha/quorum.ts'
 import { budgetOf } from './timing/budget.ts'
 
-/** What of the plan could not be carried out as it is meant, known before mains ever fails. */
+/** A part of the power failure plan that would not work as intended, detected in advance. */
 export type PlanRisk = {
   readonly code: PlanRiskCode
-  /** The cluster, host or UPS that it is about. */
+  /** The affected cluster, host or UPS. */
   readonly subject: string
   readonly sentence: string
-  /** It keeps a node up, or down, or resets it; the others are only worth knowing. */
+  /** Whether a node would fail to shut down, fail to start, or be reset. Other risks are informational. */
   readonly grave: boolean
 }
 
 export type PlanRiskCode = 'ha-stays-armed' | 'no-access' | 'no-way-down' | 'no-way-up' | 'carries-us' | 'too-short'
 
-/** What a cluster has to do with waking: its nodes, as far as they are known. */
+/** The nodes of a cluster, as far as they matter for Wake-on-LAN. */
 export type WakingSite = {
   readonly nodes: readonly {
     readonly node: string
     readonly host?: string
     readonly online?: boolean
-    /** Whether Proxmox has its hardware address; undefined where that is not known. */
+    /** Whether Proxmox has the node's MAC address, or undefined if that is unknown. */
     readonly wakeable?: boolean
   }[]
 }
 
-/** How a host that the plan has shut down is started again, or why nothing can be counted on to do it. */
+/** The method that restarts a host after the plan has shut it down, or the reason why no method is reliable. */
 export type Comeback =
   | { readonly by: 'outlet' | 'packet' | 'node' | 'itself' }
   | { readonly by: 'nothing'; readonly sentence: string; readonly remedy: string }
 
-/** Of all clusters, hosts and UPSes, as they are now. */
+/** Returns the current risks of all clusters, hosts and UPSes. */
 export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] {
   const sites = Object.values(state.powerSites)
   const comebacks = comebacksOf(policy, state.policy.hosts, sites)
@@ -46,7 +46,10 @@ export function planRisks(state: State, policy: UpsPolicy): readonly PlanRisk[] 
   ]
 }
 
-/** Without its quorum what is left of a cluster fences itself as long as HA is armed. */
+/**
+ * Finds a stage that would cost quorum while HA cannot be disarmed, which would make the remaining nodes fence
+ * themselves.
+ */
 function haRisks(site: PowerSite, policy: UpsPolicy): readonly PlanRisk[] {
   const { ha, cluster } = site
   if (ha.quiet || ha.way !== 'none') return []
@@ -98,7 +101,7 @@ function hostRisks(
   return risks
 }
 
-/** The battery, as its UPS reckons now, against all that has to be done on it. */
+/** Returns a risk if the runtime that the UPS reports is too short for the shutdown. */
 export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanRisk | undefined {
   const { needMs = 0, runtimeMs = 0, marginMs } = budgetOf(state, policy, unit) ?? {}
   if (marginMs === undefined || marginMs >= 0) return undefined
@@ -109,9 +112,9 @@ export function budgetRisk(state: State, policy: UpsPolicy, unit: string): PlanR
 const REMEDY = 'Give it `mac` in `ups.hosts`, or an outlet (`power`).'
 
 /**
- * How each host that goes down comes back, in the order in which they do: the last to go first. Proxmox wakes a node only
- * from another one that lives, and only with its hardware address (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm of
- * pve-manager 9.2): the first host back has nobody who could. A magic packet from the watchdog needs neither.
+ * Returns how each staged host would be restarted, going through the stages in reverse. Proxmox can wake a node only
+ * from another running node and with its MAC address (`POST /nodes/{node}/wakeonlan`, PVE/API2/Nodes.pm in pve-manager
+ * 9.2), so it cannot wake the first host. A packet from the watchdog has neither requirement.
  */
 export function comebacksOf(
   policy: UpsPolicy,

@@ -5,7 +5,7 @@ import { siteOf } from './site.ts'
 
 const late = { lastSyncS: NOW_S - 90_000 }
 
-it('the report of an outage waits for no replication that is not to run', () => {
+it('the report of a power failure does not wait for replication jobs that cannot run', () => {
   const replication = [
     job('100-0', 'pve1', late),
     job('101-0', 'pve1', { ...late, idle: 'disabled' }),
@@ -21,7 +21,7 @@ it('the report of an outage waits for no replication that is not to run', () => 
 const haOf = (ha: NonNullable<LabSpec['ha']>) => siteOf(judgeCluster(lab({ ha }), NOW), (node) => node).ha
 const holds = (node: string) => ({ ...lrm(node, 'active'), watchdog: 'active' as const })
 
-it('HA is quiet once no LRM holds a watchdog, whatever it manages', () => {
+it('HA counts as released once no LRM holds a watchdog, whatever it manages', () => {
   const lrms = [holds('pve1'), lrm('pve2'), lrm('pve3')]
   const services = [{ sid: 'vm:100', node: 'pve1', state: 'ignored', requestState: 'ignored' }]
   expect(haOf({ lrms, services })).toMatchObject({ quiet: false, holding: ['pve1'], services: [], way: 'ignore' })
@@ -31,7 +31,7 @@ it('HA is quiet once no LRM holds a watchdog, whatever it manages', () => {
   expect(haOf({ services: [{ sid: 'vm:100', node: 'pve1', state: 'started' }] })).toMatchObject({ quiet: false })
 })
 
-it('HA that was disarmed with freeze still has its guests, until each of them is ignored', () => {
+it('a frozen HA keeps control of its guests until each of them is ignored', () => {
   const frozen = (state: string) => {
     const services = [{ sid: 'vm:100', node: 'pve1', state, requestState: state === 'ignored' ? state : 'started' }]
     const model = judgeCluster(lab({ ha: { armed: 'disarmed', services } }), NOW)
@@ -46,14 +46,14 @@ it('HA that was disarmed with freeze still has its guests, until each of them is
   expect(frozen('ignored')).toMatchObject({ quiet: true, services: [] })
 })
 
-it('an LRM that wrote nothing for long on a node that lives holds nothing, and one on a node that is away neither', () => {
+it('an LRM holds no watchdog if its status is stale on an online node, or if its node is offline', () => {
   const unresponsive = { ...holds('pve1'), dead: true, watchdog: 'unknown' as const }
   expect(haOf({ lrms: [{ ...unresponsive, timestampS: NOW_S - 60 }] }).holding).toEqual(['pve1'])
   expect(haOf({ lrms: [{ ...unresponsive, timestampS: NOW_S - 900 }] }).holding).toEqual([])
   expect(haOf({ lrms: [holds('pve9')] }).holding).toEqual([])
 })
 
-it('flags of Ceph are read from its health, whoever has set them', () => {
+it('Ceph’s flags are read from its health checks, regardless of who set them', () => {
   const ceph = (...checks: string[]) => {
     const view = { ceph: { at: NOW, value: { health: 'HEALTH_WARN' as const, checks } } }
     return siteOf(judgeCluster(lab({ view }), NOW), (node) => node)

@@ -7,7 +7,9 @@ import type { Ceph } from '../cluster/types.ts'
 import { holdingNodes } from '../node-watchdog/holding.ts'
 import type { PowerSite, SiteGuest, SiteHa, SiteNode } from '../state/features/ups-site.ts'
 
-/** What the plan for power failures needs of a judged cluster. `hostOf`: our name of a node. */
+/**
+ * Extracts the data for the power failure plan from a cluster model. `hostOf` maps a node to its configured host name.
+ */
 export function siteOf(
   model: ClusterModel,
   hostOf: (node: string) => string | undefined,
@@ -43,7 +45,7 @@ export function siteOf(
         }),
     ceph: hasCeph,
     ...(hasCeph ? { cephFlags: cephFlagsOf(ceph.value), cephTroubles: cephTroublesOf(ceph.value) } : {}),
-    // Nobody waits for a job that is not to run.
+    // Jobs that cannot run are excluded, so that the plan does not wait for them.
     replication: model.replication
       .filter((job) => whyNotReplicated(job, model) === undefined)
       .map(({ id, source, lastSyncS, failures }) => {
@@ -92,7 +94,9 @@ function cephTroublesOf({ checks, muted = [] }: Ceph): readonly string[] {
   return checks.filter((check) => !harmless.some((start) => check.startsWith(start)))
 }
 
-/** Ceph reports them as a warning of its health only: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`. */
+/**
+ * Extracts the flags, which Ceph reports only as a health warning: `OSDMAP_FLAGS: noout,pauserd,pausewr flag(s) set`.
+ */
 function cephFlagsOf({ checks }: Ceph): readonly string[] {
   const reported = checks
     .map((check) => /^OSDMAP_FLAGS: (\S+) flag/.exec(check)?.[1])
@@ -101,8 +105,8 @@ function cephFlagsOf({ checks }: Ceph): readonly string[] {
 }
 
 /**
- * HA that was disarmed holds no watchdog; nor does one that manages nothing, or only what is `ignored`, once its LRMs have
- * gone idle. One that reports whether it is armed can be disarmed as a whole; before, each service is set to `ignored`.
+ * Summarizes the state of HA. It holds no watchdog if it is disarmed, or if it manages nothing and its LRMs are idle. A
+ * version that reports its armed state can be disarmed as a whole; on older ones, each service is set to `ignored`.
  */
 function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
   const ha = model.ha?.value
@@ -114,8 +118,9 @@ function siteHa(model: ClusterModel, lacks: PowerSite['lacks']): SiteHa {
   const refused = lacks?.find((each) => each.for === 'ha')
   const holding = holdingNodes(model)
   const disarmed = ha.armed === 'disarmed'
-  // Under `freeze` HA takes the shutdown of its guests and does not apply it, and it ignores a second `disarm-ha`. Only
-  // `ignored` on each service hands them back (PVE/HA/Manager.pm; `service_check_ha_state` in PVE/HA/Config.pm).
+  // Under `freeze`, HA accepts the shutdown of a guest without applying it, and ignores a second `disarm-ha`. Only
+  // setting each service to `ignored` releases the guests (PVE/HA/Manager.pm; `service_check_ha_state` in
+  // PVE/HA/Config.pm).
   const isFrozen = ha.resourceMode === 'freeze'
   return {
     quiet: holding.length === 0 && ((disarmed && !isFrozen) || services.length === 0),

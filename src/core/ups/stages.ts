@@ -13,7 +13,7 @@ import type { OutageEdit } from './outage-edit.ts'
 import { type Due, dueFor } from './timing/due.ts'
 import { reviewPostponement } from './timing/postpone.ts'
 
-/** One step of the plan while the battery carries the site, or while a stage that was committed is finished. */
+/** Advances the shutdown stages while on battery, or while a committed stage finishes. */
 export function runStages(edit: OutageEdit): void {
   noteUrgency(edit)
   reviewPostponement(edit)
@@ -29,7 +29,7 @@ export function runStages(edit: OutageEdit): void {
   forgetOrders(edit)
 }
 
-/** A low battery, or a forced shutdown that was seen to come: reported once, while it lasts. */
+/** Reports a low battery or a forced shutdown once for as long as it lasts. */
 function noteUrgency(edit: OutageEdit): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
@@ -68,7 +68,10 @@ function isSwitchedToDryRun({ outage, state }: OutageEdit): boolean {
   return !outage.dryRun && state.policy.mode === 'dry-run'
 }
 
-/** The stage stays due, and begins if the mode is `act` again. Its `why` records that this has been reported. */
+/**
+ * Reports a stage that dry-run mode blocks. It stays due, and begins once the mode is `act`. Its `why` records that it
+ * was reported.
+ */
 function holdStage(edit: OutageEdit, index: number, due: Due): void {
   const stage = edit.outage.stages[index]
   if (stage === undefined || stage.why !== undefined) return
@@ -78,13 +81,16 @@ function holdStage(edit: OutageEdit, index: number, due: Due): void {
 }
 
 function dueIn(edit: OutageEdit, host: HostProgress, index: number): Due | undefined {
-  // One that is in no stage stays up, and its guests may be shed.
+  // A host without a stage stays up, but its tagged guests may be shut down.
   if (host.stage >= 0 && host.stage < index) return undefined
   if (isBatteryInDoubt(edit, host)) return undefined
   return dueFor({ state: edit.state, policy: edit.policy, outage: edit.outage, host, now: edit.now }, index)
 }
 
-/** Stages go one after the other; in a hurry all prepare at once, and only the nodes themselves go in order. */
+/**
+ * Reports whether a stage may begin. Stages run in order, but in an urgent shutdown all prepare at once and only the
+ * nodes go in order.
+ */
 function isTurnOf(edit: OutageEdit, index: number): boolean {
   const { state, policy, outage, now } = edit
   const isInHurry = edit.hosts().some((host) => hurryOf(state, policy, outage, host.fed, now) !== undefined)
@@ -94,7 +100,7 @@ function isTurnOf(edit: OutageEdit, index: number): boolean {
   )
 }
 
-/** It waits for later stages itself: for the last one, or because it runs the watchdog. */
+/** Reports whether a host waits for later stages, because its stage was deferred or it runs the watchdog. */
 function waits({ state, outage }: OutageEdit, host: HostProgress): boolean {
   return host.step === 'preparing' && (runsWatchdog(state, host) || outage.stages[host.stage]?.deferred !== undefined)
 }
@@ -126,19 +132,21 @@ function beginStage(edit: OutageEdit, index: number, due: Due, own: readonly { h
 
 function prepare(edit: OutageEdit, index: number, host: HostProgress): void {
   const { ha } = edit.cluster(host.cluster)
-  // What was refused in an earlier stage may be granted now.
+  // Disarming HA is tried again, even if it failed in an earlier stage.
   if (ha === 'refused') edit.setCluster(host.cluster, { ha: 'armed', haSince: edit.now })
   edit.setHost(host.host, { step: 'preparing', since: edit.now })
   edit.setStage(index, { finishedAt: undefined })
 }
 
-/** Until a node is ordered down HA may turn out to be otherwise than was believed, and LRMs let go in their own time. */
+/**
+ * Rechecks HA while guests are being stopped, because its state may change and the LRMs release their watchdogs late.
+ */
 function followHa(edit: OutageEdit): void {
   const emptied = edit.hosts().filter(({ step }) => step === 'stopping-guests')
   for (const name of new Set(emptied.map(({ cluster }) => cluster))) quietHa(edit, name)
 }
 
-/** Those that are only shed are stopped by themselves; the others with their node. */
+/** Stops the guests that are shut down to save power. Other guests are stopped with their node. */
 function stopShed(edit: OutageEdit): void {
   const shed = Object.values(edit.outage.guests).filter(({ shed, step }) => shed && step !== 'running')
   const powered = shed.filter((guest) => {
@@ -147,7 +155,7 @@ function stopShed(edit: OutageEdit): void {
     if (guest.step !== 'to-stop' || batteryOf(edit.state, edit.policy, edit.outage, host.fed, edit.now)) {
       return standingOf(edit, host, guest.stopAskedAt ?? edit.now) === 'applies'
     }
-    // Mains is back before it was asked: it never stopped.
+    // Mains returned before the shutdown was requested, so the guest never stopped.
     edit.setGuest(guestKey(guest), { ...guest, step: 'running' })
     return false
   })
@@ -171,7 +179,7 @@ function finishStages(edit: OutageEdit): void {
   })
 }
 
-/** An order that was carried out is a latch from then on: what boots later does not shut down again because of it. */
+/** Marks a completed forced shutdown as latched, so that hosts that boot later are not shut down again. */
 function forgetOrders(edit: OutageEdit): void {
   for (const row of Object.values(edit.state.upsUnits)) {
     if (row.fsd !== 'ordered') continue

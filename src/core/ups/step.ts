@@ -19,8 +19,8 @@ import { comeBack, followMains } from './returning.ts'
 import { runStages } from './stages.ts'
 
 /**
- * The plan for power failures: it shuts down in stages what the battery cannot carry and brings it back. Runs before
- * power requests are judged, so that its leases are renewed before anybody takes their place.
+ * Runs the power failure plan, which shuts hosts down in stages and restarts them later. It runs before power requests
+ * are arbitrated, so that its leases are renewed before others can replace them.
  */
 export function stepPower(draft: Draft, input: Input): void {
   const { ups } = draft.state.policy
@@ -39,7 +39,7 @@ export function stepPower(draft: Draft, input: Input): void {
   edit.save()
 }
 
-/** Without a UPS in the configuration there is no plan that could go on. What is off is reported by its own alerts. */
+/** Ends the plan because no UPS is configured any more. Hosts that are still off raise their own alerts. */
 function abandon(draft: Draft): void {
   const live = liveOutage(draft.state)
   if (live === undefined) return
@@ -54,7 +54,10 @@ function abandon(draft: Draft): void {
   )
 }
 
-/** A power failure begins once a host has been on battery for longer than a blip, or at once by an order or a low battery. */
+/**
+ * Begins a power failure once a host has been on battery for the debounce time, or at once on a forced shutdown or a
+ * low battery.
+ */
 function beginOutage(draft: Draft, policy: UpsPolicy): OutageEdit | undefined {
   const rows = new Map<string, UnitRow>()
   let isTime = false

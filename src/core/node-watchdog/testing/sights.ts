@@ -5,7 +5,7 @@ import type { Sight } from '../types.ts'
 
 export const NOW: At = { wallMs: 1_800_000_000_000, bootId: 'ours', monoMs: 10_000_000 }
 
-/** As a fresh node is: watchdog-mux holds softdog, with no client. */
+/** Returns the facts of a freshly installed node, on which watchdog-mux holds softdog and has no clients. */
 export function inside(more: Partial<InsideFacts> = {}): InsideFacts {
   return {
     root: true,

@@ -4,13 +4,13 @@ import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { At } from '../../time.ts'
 import { loadsOf, type UnitLoads } from '../../ups/battery/load.ts'
 
-/** A UPS that reports no thresholds of its own is taken to call its battery low here. */
+/** The low-battery thresholds assumed for a UPS that reports none. */
 const LOW_PERCENT = 20
 const LOW_RUNTIME_MS = 2 * 60_000
-/** How long an empty battery takes to be full again: what makers state is between three and eight hours. */
+/** The assumed time to recharge an empty battery. Manufacturers state three to eight hours. */
 export const SUPPOSED_CHARGING_MS = 5 * 3_600_000
 
-/** One battery in a forecast. Its energy is counted in milliseconds at the load of the beginning. */
+/** Simulates one battery in a forecast. Its energy is measured in milliseconds of runtime at the initial load. */
 export class BatteryModel {
   readonly unit: string
   readonly loads: UnitLoads
@@ -41,7 +41,7 @@ export class BatteryModel {
     return this.#fullMs <= 0 ? 0 : Math.max(0, Math.min(100, (this.#leftMs / this.#fullMs) * 100))
   }
 
-  /** Lets time pass; `runs`: the hosts that draw power. */
+  /** Advances time by `ms`. `runs` reports whether a host draws power. */
   pass(ms: number, runs: (host: string) => boolean): void {
     if (this.#leftMs === undefined || this.#fullMs === undefined) return
     if (this.onBattery) this.#leftMs = Math.max(0, this.#leftMs - ms * this.#load(runs))

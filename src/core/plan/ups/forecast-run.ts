@@ -18,7 +18,7 @@ const MAX_TURNS = 50
 
 type Later = { readonly atMs: number; readonly input: () => Input }
 
-/** One supposed power failure: the real core decides, and a model of the site obeys, in virtual time. */
+/** Simulates one power failure in virtual time, running the real decision code against a model of the site. */
 export class ForecastRun {
   readonly site: SiteModel
   readonly batteries: readonly BatteryModel[]
@@ -28,7 +28,7 @@ export class ForecastRun {
   readonly #start: At
   readonly #policy: UpsPolicy
   readonly #own: string | undefined
-  /** As they were read before: what a machine draws that runs again is not seen while it is off. */
+  /** The readings from before the simulation, which give the power draw of a host after it has been restarted. */
   readonly #devices: State['devicesNow']
   #bootedAtMs = 0
   #boots = 0
@@ -51,7 +51,7 @@ export class ForecastRun {
     this.#every = [
       { ms: READ_EVERY_MS, nextMs: 0, run: () => this.#read() },
       { ms: SITE_EVERY_MS, nextMs: 0, run: () => this.#show() },
-      // A day of rounds that are closer than a second is no more exact, and takes minutes to play.
+      // Intervals below one second add no accuracy, and would make simulating a day take minutes.
       ...[
         { ms: Math.max(SECOND, intervalMs), run: () => this.#ask() },
         { ms: Math.max(SECOND, deviceCheckMs), run: () => this.#look() },
@@ -59,7 +59,7 @@ export class ForecastRun {
     ]
   }
 
-  /** The watchdog went down with its own machine. */
+  /** Whether the watchdog is down because its own host is down. */
   get isAway(): boolean {
     return this.#away
   }
@@ -78,7 +78,7 @@ export class ForecastRun {
     if (this.#away && this.#own !== undefined && !this.site.runs(this.#own)) this.site.boot(this.#own, this.nowMs)
   }
 
-  /** Goes on to the next moment at which something happens, and lets it happen. */
+  /** Advances to the next scheduled event and processes it. */
   step(): void {
     const next = Math.min(
       ...this.#every.map(({ nextMs }) => nextMs),
@@ -120,7 +120,7 @@ export class ForecastRun {
     this.site.pass(toMs)
   }
 
-  /** It goes down with its machine, and is another process after that has booted. */
+  /** Stops the simulated watchdog when its host goes down, and restarts it when the host has booted. */
   #followOwn(): void {
     if (this.#own === undefined) return
     const isAway = !this.site.answers(this.#own, this.nowMs)
@@ -148,7 +148,7 @@ export class ForecastRun {
     for (const event of decision.events) this.events.push({ ...event, afterMs: this.nowMs })
     this.#wakeAtMs = decision.wakeAt === undefined ? undefined : this.nowMs + decision.wakeAt.monoMs - now.monoMs
     for (const effect of decision.effects) this.#act(effect)
-    // Asked at once they answer at once: many that start are not decided on one by one.
+    // Probes requested together are answered together, so that starting many hosts does not take one decision each.
     const asked = decision.effects.flatMap((effect) => (effect.kind === 'probe' ? effect.hosts : []))
     if (asked.length > 0) this.#soon(SECOND, () => ({ kind: 'probed', evidence: this.#evidence(0, asked) }))
   }
@@ -207,7 +207,7 @@ export class ForecastRun {
     )
   }
 
-  /** Devices that were read are read on. */
+  /** Polls the power devices that were reachable before the simulation. */
   #look(): void {
     for (const { device, readings, reachable } of Object.values(this.#devices)) {
       if (reachable !== true) continue

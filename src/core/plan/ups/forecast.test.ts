@@ -23,7 +23,7 @@ const minute = (found: Forecast, code: string, host?: string) => {
 const codes = (found: Forecast) => found.timeline.map(({ code }) => code)
 
 describe('the forecast of a power failure', () => {
-  it('shows what goes when, and that all of it comes back', () => {
+  it('the forecast shows when each host shuts down and that all of them come back', () => {
     const found = forecast()
     expect(found).toMatchObject({ isLive: false, mode: 'act', ends: 'over' })
     expect(minute(found, 'power-stage-begun')).toBe(5)
@@ -36,16 +36,16 @@ describe('the forecast of a power failure', () => {
     expect(found.timeline.at(-1)?.code).toBe('power-outage-over')
   })
 
-  it('sees in the meters that what a packet has started is booting, and cuts no outlet', () => {
+  it('the forecast cuts no outlet of a host whose meter shows that it is booting after Wake-on-LAN', () => {
     const mac = '02:00:00:00:00:01'
     const found = forecast({ fed: { pve1: { mac }, pve2: { mac }, pve3: { mac } } })
     expect(found.ends).toBe('over')
     expect(codes(found)).not.toContain('cycle-done')
   })
 
-  it('agrees with the failure that comes, as long as nothing takes longer than was measured', () => {
+  it('the forecast matches the real power failure if nothing takes longer than was measured', () => {
     const site = night({ world: { ...haTwo, batteryS: 3_000 } })
-    // One failure to measure by; the next is forecast.
+    // The first power failure provides the measurements for forecasting the next.
     site.world.mains(false)
     site.run(30 * MINUTE)
     site.world.mains(true)
@@ -63,7 +63,7 @@ describe('the forecast of a power failure', () => {
     }
   })
 
-  it('reckons with the ten minutes that an HA which cannot be disarmed holds its watchdogs', () => {
+  it('the forecast includes the ten minutes for which an HA that cannot be disarmed holds its watchdogs', () => {
     const stages = [
       { name: 'secondaries', afterMs: 5 * 60_000, shedTags: [], hosts: ['pve2'] },
       { name: 'last', afterMs: 60 * 60_000, shedTags: [], hosts: ['pve1'] },
@@ -75,7 +75,7 @@ describe('the forecast of a power failure', () => {
     expect(found).toMatchObject({ ends: 'over' })
   })
 
-  it('wakes nobody where no node lives to do it, and by an address of ours', () => {
+  it('the forecast wakes a host only if another node is running or the watchdog has its MAC address', () => {
     const startBy = ['wake'] as const
     const fed = { pve1: { startBy }, pve2: { startBy }, pve3: { startBy } }
     const back = (found: Forecast) => found.hosts.filter(({ backAfterMs }) => backAfterMs !== undefined).length
@@ -83,11 +83,11 @@ describe('the forecast of a power failure', () => {
     expect(back(forecast({ fed: { ...fed, pve1: { startBy, mac: 'bc:24:11:00:00:01' } } }))).toBe(3)
   })
 
-  it('comes to its end whatever fractions the times have that it is made from', () => {
+  it('the forecast terminates when timestamps have fractional milliseconds', () => {
     const site = night()
     const fractions = [0.1, 0.25, 0.333333, 0.497811, 0.516556, 0.7, 0.819041, 0.985987]
     for (const [index, fraction] of fractions.entries()) {
-      // Each moment has another one, as from a clock that counts nanoseconds.
+      // Each timestamp has a different fraction, as from a nanosecond clock.
       let moments = index
       const odd = (key: string, value: unknown) => {
         if (key !== 'monoMs' || typeof value !== 'number') return value
@@ -99,7 +99,7 @@ describe('the forecast of a power failure', () => {
     }
   })
 
-  it('comes to its end with a battery that has nothing left, and with times of nothing', () => {
+  it('the forecast terminates with an empty battery and with durations of zero', () => {
     const site = night()
     const none = { debounceMs: 0, stableMs: 0, firmwareWaitMs: 0, marginMs: 0, guestDownMs: 0, nodeDownMs: 0 }
     const { policy } = site.state
@@ -110,14 +110,14 @@ describe('the forecast of a power failure', () => {
     expect(found?.hosts.map(({ lostPowerAfterMs }) => lostPowerAfterMs !== undefined)).toEqual([true, true, true])
   })
 
-  it('changes nothing of what it is made from', () => {
+  it('the forecast does not modify the state that it starts from', () => {
     const site = night()
     const before = JSON.stringify(site.state)
     of(site)
     expect(JSON.stringify(site.state)).toBe(before)
   })
 
-  it('says that a stage begins earlier, and by which battery', () => {
+  it('the forecast reports that a stage begins early because of the battery', () => {
     const found = forecast({ world: { ...three, batteryS: 15 * MINUTE } })
     expect(minute(found, 'power-stage-moved')).toBeLessThan(5)
     expect(found.units).toMatchObject([{ unit: 'rack', chargePercent: 100, runtimeMs: 15 * MINUTE * MS }])
@@ -125,7 +125,7 @@ describe('the forecast of a power failure', () => {
     expect(found.units[0]?.emptyAfterMs).toBeUndefined()
   })
 
-  it('says who loses power while it runs, where no plan could help', () => {
+  it('the forecast names the hosts that lose power while running', () => {
     const found = forecast({ world: { ...three, batteryS: 150 } })
     expect(found.units[0]?.emptyAfterMs).toBe(150 * MS)
     expect(found.hosts.map(({ lostPowerAfterMs }) => lostPowerAfterMs)).toEqual([150 * MS, 150 * MS, 150 * MS])
@@ -135,7 +135,7 @@ describe('the forecast of a power failure', () => {
     expect(found.ends).toBe('over')
   })
 
-  it('quiets HA before quorum is lost, or says that it cannot be', () => {
+  it('the forecast disarms HA before quorum is lost, or reports that it cannot', () => {
     const quiet = forecast({ world: haTwo })
     expect(quiet.clusters).toMatchObject([
       { cluster: 'main', ha: 'disarm', stages: [{ stage: 'secondaries', leftVotes: 1, neededVotes: 2 }, {}] },
@@ -147,20 +147,20 @@ describe('the forecast of a power failure', () => {
     expect(codes(armed)).toContain('power-stage-deferred')
   })
 
-  it('goes down with the machine that runs the watchdog, and goes on when that has started', () => {
+  it('the simulated watchdog goes down with its own host and resumes when that has booted', () => {
     const found = forecast({ runsHere: 'pve1' })
     expect(found.ends).toBe('over')
     expect(found.supposed.join(' ')).toContain('pve1, which runs the watchdog, starts by itself')
     expect(minute(found, 'power-node-back', 'pve1')).toBeGreaterThan(20)
   })
 
-  it('of mains that is back soon shuts nothing down that need not be', () => {
+  it('the forecast of a short power failure shuts nothing down unnecessarily', () => {
     const found = forecast({}, { mainsBackAfterMs: 3 * MINUTE * MS })
     expect(codes(found)).not.toContain('power-stage-begun')
     expect(found.hosts.every(({ offAfterMs }) => offAfterMs === undefined)).toBe(true)
   })
 
-  it('of one UPS leaves alone what hangs on another', () => {
+  it('the forecast for one UPS leaves the hosts on another UPS running', () => {
     const world = {
       hosts: [
         { name: 'pve1', unit: 'a' },
@@ -174,7 +174,7 @@ describe('the forecast of a power failure', () => {
     expect(found.ends).toBe('over')
   })
 
-  it('of a failure that is under way goes on from where it stands', () => {
+  it('the forecast of an ongoing power failure continues from its current state', () => {
     const site = night()
     site.world.mains(false)
     site.run(8 * MINUTE)
@@ -184,13 +184,13 @@ describe('the forecast of a power failure', () => {
     expect(minute(found, 'power-node-off', 'pve1')).toBeLessThan(20)
   })
 
-  it('is that of mode act in dry-run, which is said', () => {
+  it('in dry-run mode, the forecast simulates mode act and reports the real mode', () => {
     const found = forecast({ mode: 'dry-run' })
     expect(found.mode).toBe('dry-run')
     expect(codes(found)).toContain('power-node-off')
   })
 
-  it('takes a battery that reports nothing to last, or to last as long as is supposed', () => {
+  it('the forecast treats an unreported runtime as unlimited, unless one is assumed', () => {
     const site = night()
     const { heard } = site.state.upsNow.rack as NonNullable<(typeof site.state.upsNow)['rack']>
     const { runtimeMs: _, chargePercent: __, ...mute } = heard as NonNullable<typeof heard>
@@ -202,7 +202,7 @@ describe('the forecast of a power failure', () => {
     expect(minute(ends, 'power-stage-begun')).toBeLessThan(5)
   })
 
-  it('prefers a supposed runtime to the one that the UPS reports', () => {
+  it('the forecast prefers an assumed runtime to the one that the UPS reports', () => {
     const site = night()
     expect(of(site).units[0]?.runtimeMs).toBeGreaterThan(8 * MINUTE * MS)
     expect(minute(of(site), 'power-stage-begun')).toBe(5)
@@ -211,7 +211,7 @@ describe('the forecast of a power failure', () => {
     expect(short.supposed.join(' ')).toContain('each battery lasts 8 min')
   })
 
-  it('is none without a UPS', () => {
+  it('there is no forecast if no UPS is configured', () => {
     const site = night()
     const { ups: _, ...policy } = site.state.policy
     expect(forecastOutage({ ...site.state, policy }, site.now())).toBeUndefined()

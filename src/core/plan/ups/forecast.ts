@@ -17,13 +17,13 @@ import { SUPPOSED_BOOT_MS } from './site-model.ts'
 import type { Forecast, ForecastCluster, ForecastHost, ForecastMoment, ForecastUnit, Suppositions } from './types.ts'
 
 const HORIZON_MS = 24 * 3_600_000
-/** Where nothing says how long mains is away it is back so long after the last thing that the plan does. */
+/** By default, mains is assumed to return this long after the plan's last action. */
 const BACK_AFTER_MS = 5 * 60_000
 const IN_TIMELINE = /^(?:power-|ups-low|cycle-failed|switched-on|cycle-done)/
 
 /**
- * What would happen if mains failed now, or how the failure that is under way goes on. By the code that decides in a real
- * one; nothing is changed and nothing is sent. Undefined where no UPS is configured.
+ * Simulates a power failure that begins now, or the rest of the current one. It uses the real decision code, but
+ * changes and sends nothing. Returns undefined if no UPS is configured.
  */
 export function forecastOutage(state: State, at: At, supposed: Suppositions = {}): Forecast | undefined {
   const { ups } = state.policy
@@ -44,7 +44,10 @@ export function forecastOutage(state: State, at: At, supposed: Suppositions = {}
   }
 }
 
-/** As in mode act: dry-run would only say what it would do, and not what comes of it. Of a supposition nobody is alarmed. */
+/**
+ * Returns the state in mode `act`, because dry-run would not show the results of the actions. Alerts are cleared, since
+ * a simulation notifies no one.
+ */
 function acting(state: State): State {
   const meta = { ...metaOf(state) }
   delete (meta as { forcedDryRun?: string }).forcedDryRun
@@ -61,12 +64,12 @@ function acting(state: State): State {
 type Course = {
   readonly isOver: boolean
   readonly backAtMs?: number
-  /** Charge of each UPS in that moment. */
+  /** The charge of each UPS when mains returns. */
   readonly left: Readonly<Record<string, number | undefined>>
   readonly empty: Readonly<Record<string, number>>
 }
 
-/** Mains fails, everything goes its way, mains is back, everything returns. */
+/** Simulates the failure, the shutdown, the return of mains and the restart. */
 function play(run: ForecastRun, live: PowerOutage | undefined, supposed: Suppositions): Course {
   const empty: Record<string, number> = {}
   let left: Record<string, number | undefined> = {}
@@ -99,7 +102,7 @@ function isAllDown(run: ForecastRun, outage: PowerOutage | undefined): boolean {
   return going.every((host) => isSettled(host) || !isFed(run, host.fed.units)) && !going.every(isIdle)
 }
 
-/** Hosts on a UPS that does not fail stay up. */
+/** Reports whether any of the UPSes is on battery. Hosts on other UPSes stay up. */
 function isFed(run: ForecastRun, units: readonly string[]): boolean {
   return run.batteries.some(({ unit, onBattery }) => onBattery && units.includes(unit))
 }
@@ -150,7 +153,7 @@ function timelineOf(run: ForecastRun, { backAtMs, empty }: Course): readonly For
   })
   const back: ForecastMoment[] =
     backAtMs === undefined ? [] : [{ afterMs: backAtMs, code: 'supposed', sentence: 'Mains is back (assumed).' }]
-  // What is supposed goes before what the plan says of it.
+  // At equal times, an assumed event is listed before the plan's reaction to it.
   return [...emptied, ...lost, ...back, ...reported].sort((a, b) => a.afterMs - b.afterMs)
 }
 
@@ -184,7 +187,7 @@ function suppositions(state: State, policy: UpsPolicy, run: ForecastRun, suppose
   ]
 }
 
-/** What each stage leaves of the votes of each cluster, and how HA could be made to let go. */
+/** Returns, for each cluster, the votes left after each stage and the way in which HA can release its watchdogs. */
 function clustersOf(state: State, policy: UpsPolicy): readonly ForecastCluster[] {
   return Object.values(state.powerSites).map((site) => {
     const { ha } = site

@@ -9,13 +9,13 @@ const risksOf = (site: PowerNight) => planRisks(site.state, site.policy.ups as U
 const of = (options: Partial<NightOptions>) => risksOf(night(options))
 const codes = (options: Partial<NightOptions>) => of(options).map(({ code, subject }) => `${code} ${subject}`)
 
-describe('what is in the way of the plan', () => {
-  it('is nothing where everything can be done', () => {
+describe('risks of the power failure plan', () => {
+  it('a plan that can be carried out in full has no risks', () => {
     expect(codes({ world: three })).toEqual([])
     expect(codes({ world: haTwo })).toEqual([])
   })
 
-  it('is an HA that stays armed where a stage costs quorum, and only there', () => {
+  it('an HA that stays armed is a risk only if a stage costs quorum', () => {
     const [risk] = of({ world: { ...haTwo, haWay: 'none' } })
     expect(risk).toMatchObject({ code: 'ha-stays-armed', subject: 'main', grave: true })
     expect(risk?.sentence).toBe(
@@ -26,7 +26,7 @@ describe('what is in the way of the plan', () => {
     expect(codes({ world: { ...haTwo, haWay: 'none' }, ups: { stages: all } })).toEqual([])
   })
 
-  it('is access that is missing', () => {
+  it('a missing API privilege is reported as a risk', () => {
     const site = night()
     const lacks = [{ for: 'nodes', sentence: 'the API token lacks Sys.PowerMgmt on /nodes' }] as const
     site.deliver({ kind: 'power-site', site: { ...(site.state.powerSites.main as PowerSite), lacks } })
@@ -41,7 +41,7 @@ describe('what is in the way of the plan', () => {
     ])
   })
 
-  it('is a host that cannot be shut down, or not be started', () => {
+  it('a host that cannot be shut down or started is reported as a risk', () => {
     expect(codes({ fed: { pve2: { shutdownBy: [] } } })).toEqual(['no-way-down pve2'])
     expect(codes({ fed: { pve2: { startBy: ['firmware'] }, pve3: { startBy: [] } } })).toEqual([
       'no-way-up pve2',
@@ -52,11 +52,11 @@ describe('what is in the way of the plan', () => {
     expect(codes({ ups: { stages }, fed: { pve2: { shutdownBy: [], startBy: [] } } })).toEqual([])
   })
 
-  it('is a host that nobody would be there to wake, or that Proxmox has no address of', () => {
+  it('a host is at risk if no node would be running to wake it, or Proxmox lacks its MAC address', () => {
     const wake = { startBy: ['firmware', 'wake'] } as const
     const mac = 'bc:24:11:00:00:01'
     const all = { pve1: wake, pve2: wake, pve3: wake }
-    // pve1 comes first: every other node is down then. It could wake the others.
+    // pve1 starts first, while every other node is down. Once up, it could wake the others.
     expect(codes({ fed: all })).toEqual(['no-way-up pve1', 'no-way-up pve2', 'no-way-up pve3'])
     expect(codes({ fed: { ...all, pve1: { ...wake, mac } } })).toEqual([])
     expect(codes({ fed: { pve2: wake, pve3: wake } })).toEqual([])
@@ -64,7 +64,7 @@ describe('what is in the way of the plan', () => {
     expect(first?.sentence).toBe(
       'pve1 would not be woken: no other node of its cluster would be running to do it. Give it `mac` in `ups.hosts`, or an outlet (`power`).',
     )
-    // One that stays up wakes them all, and so does the one that carries the watchdog.
+    // A node that stays up can wake all others, and so can the one that runs the watchdog.
     const stages = [{ name: 'some', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
     expect(codes({ fed: all, ups: { stages } })).toEqual([])
     expect(codes({ fed: all, runsHere: 'pve1' })).toEqual(['carries-us pve1'])
@@ -77,11 +77,11 @@ describe('what is in the way of the plan', () => {
     expect(risksOf(site)[0]?.sentence).toContain('Proxmox does not know its MAC address')
   })
 
-  it('is worth knowing where the watchdog goes down with it', () => {
+  it('a plan that shuts down the watchdog’s own host is reported as a minor risk', () => {
     expect(of({ runsHere: 'pve1' })).toMatchObject([{ code: 'carries-us', subject: 'pve1', grave: false }])
   })
 
-  it('is a battery that lasts for less than everything takes', () => {
+  it('a battery that is too small for the whole shutdown is reported as a risk', () => {
     expect(codes({ world: { ...three, batteryS: 600 } })).toEqual(['too-short rack'])
   })
 })

@@ -7,14 +7,14 @@ import type { UpsPolicy } from '../../state/ups-policy.ts'
 import type { At } from '../../time.ts'
 import { learnedBoot, learnedGuest, learnedMs, learnedNode } from '../../ups/timing/learned.ts'
 
-/** What a host takes from power to an answer, until that was measured. */
+/** The assumed time from power-on to the first reply, for a host whose boot has not been measured. */
 export const SUPPOSED_BOOT_MS = 3 * 60_000
 const ORDER_MS = 1_000
 const HA_MS = 15_000
 const GUEST_START_MS = 10_000
-/** Guests with onboot run so long after their node answers. */
+/** Guests with `onboot` start this long after their node responds. */
 const ONBOOT_MS = 30_000
-/** The first seconds of a shutdown, in which a host still answers. */
+/** A host still responds for this long after its shutdown begins. */
 const STILL_ANSWERS_MS = 5_000
 
 type Host = { state: 'up' | 'going-down' | 'off' | 'booting'; changesAtMs?: number; outlet: boolean }
@@ -25,16 +25,18 @@ export type Answered = { readonly afterMs: number; readonly end: () => ActionRes
 const DONE: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
 const LOCKED: ActionResult = { outcome: 'failed', code: 'not-stopped', sentence: 'It is locked.' }
 
-/** Hosts, guests and HA in a forecast: everything obeys, in the time that it took before. */
+/** Simulates hosts, guests and HA for a forecast. Actions succeed, and take as long as they did when last measured. */
 export class SiteModel {
   readonly #state: State
   readonly #policy: UpsPolicy
   readonly #hosts = new Map<string, Host>()
   readonly #sites = new Map<string, PowerSite>()
   readonly #guests = new Map<string, Guest[]>()
-  /** From when no LRM holds its watchdog; missing: HA manages its services. */
+  /**
+   * The time per cluster from which no LRM holds its watchdog. A cluster has no entry while HA manages its services.
+   */
   readonly #quietFromMs = new Map<string, number>()
-  /** Hosts that a battery left in the middle of their work. */
+  /** The hosts that lost power while running because their battery ran out. */
   readonly lost: { readonly host: string; readonly atMs: number }[] = []
 
   constructor(state: State, policy: UpsPolicy) {
@@ -77,7 +79,7 @@ export class SiteModel {
     else this.#off(host)
   }
 
-  /** Its UPS is empty. */
+  /** Cuts the power of a host whose UPS is empty. */
   cut(host: string, atMs: number): void {
     if (!this.runs(host)) return
     this.lost.push({ host, atMs })
@@ -88,7 +90,7 @@ export class SiteModel {
     return this.lost.find((each) => each.host === host)?.atMs
   }
 
-  /** Mains is back: what had lost its power starts by its firmware, as is supposed. */
+  /** Boots a host that had lost power when mains returns, as its firmware is assumed to do. */
   powered(host: string, nowMs: number): void {
     if (this.lostAtMs(host) !== undefined && !this.runs(host)) this.boot(host, nowMs)
   }
@@ -109,7 +111,7 @@ export class SiteModel {
     }
   }
 
-  /** When something changes by itself. */
+  /** Returns the time of the next scheduled change. */
   nextMs(): number {
     const hosts = [...this.#hosts.values()].map(({ changesAtMs = Number.POSITIVE_INFINITY }) => changesAtMs)
     const guests = [...this.#guests.values()].flat().map(({ startsAtMs = Number.POSITIVE_INFINITY }) => startsAtMs)
@@ -152,7 +154,7 @@ export class SiteModel {
     this.#sites.set(cluster, { ...site, replication })
   }
 
-  /** Proxmox wakes a node from another one that lives, and by a hardware address that it was given. */
+  /** Proxmox can wake a node only from another running node, and only if its MAC address is configured. */
   #isWokenByNode(host: string): boolean {
     const site = [...this.#sites.values()].find(({ nodes }) => nodes.some((node) => node.host === host))
     const own = site?.nodes.find((node) => node.host === host)
@@ -162,12 +164,12 @@ export class SiteModel {
     return site?.nodes.some((node) => node !== own && lives(node)) === true
   }
 
-  /** Each cluster as it would be seen now. */
+  /** Returns the simulated state of each cluster. */
   sites(at: At, nowMs: number): readonly PowerSite[] {
     return [...this.#sites.values()].map((site) => this.#site(site, at, nowMs))
   }
 
-  /** What the members of each cluster would say. */
+  /** Returns the simulated membership view of each cluster. */
   peers(at: At, nowMs: number): Readonly<Record<string, PeersView>> {
     const views: Record<string, PeersView> = {}
     for (const [cluster, view] of Object.entries(feedsOf(this.#state).peers)) {
@@ -223,7 +225,7 @@ export class SiteModel {
     known.changesAtMs = nowMs + ORDER_MS + this.#downMs(host)
   }
 
-  /** Its power has come, or a packet: it answers after the time that it takes. */
+  /** Starts booting a host after an ON or a Wake-on-LAN packet. It responds once its boot time has passed. */
   boot(host: string, nowMs: number): void {
     const known = this.#hosts.get(host)
     if (known === undefined) return
@@ -249,7 +251,7 @@ export class SiteModel {
     }
   }
 
-  /** HA that only ignores its services holds the watchdogs on for its ten minutes. */
+  /** If HA only ignores its services, the LRMs keep their watchdogs for another ten minutes. */
   #setHa({ do: what, cluster, way }: Extract<PlanAction, { do: 'quiet-ha' | 'arm-ha' }>, nowMs: number): void {
     if (what === 'quiet-ha') {
       this.#quietFromMs.set(cluster, nowMs + (way === 'ignore' ? LRM_IDLE_MS : 0))
@@ -284,7 +286,7 @@ function done(afterMs: number, act: () => void): Answered {
   }
 }
 
-/** Of a node that is away, or has no quorum, nobody reports what runs there. */
+/** The state of a guest is not reported while its node is offline or lacks quorum. */
 function guestOf({ startsAtMs: _, running, ...guest }: Guest, nodes: PowerSite['nodes']): SiteGuest {
   const isUp = nodes.find(({ node }) => node === guest.node)?.online === true
   return isUp && running !== undefined ? { ...guest, running } : guest

@@ -1,37 +1,37 @@
 import type { EventCode } from '../../codes.ts'
 import type { HostNeed } from '../../ups/timing/budget.ts'
 
-/** What is supposed besides what is known; each of these is said beside a forecast. */
+/** The assumptions of a forecast, which are listed in its output. */
 export type Suppositions = {
-  /** UPSes that fail; undefined: all. */
+  /** The UPSes that lose mains power. The default is all of them. */
   readonly units?: readonly string[]
-  /** Mains is back this long after it failed; undefined: once everything that goes is down. */
+  /** The duration of the power failure. By default, mains returns after the shutdown has finished. */
   readonly mainsBackAfterMs?: number
-  /** What each battery has left; undefined: what its UPS reports, and without a report it lasts. */
+  /** The remaining runtime of each battery. The default is what the UPS reports, or unlimited if it reports none. */
   readonly runtimeMs?: number
 }
 
-/** What would be done in a power failure that begins now, moment by moment: by the code that decides in a real one. */
+/** The timeline of a simulated power failure that begins now, computed by the real decision code. */
 export type Forecast = {
-  /** A real power failure is under way: it is this one that goes on. */
+  /** Whether the forecast continues a real power failure that is in progress. */
   readonly isLive: boolean
-  /** What the mode makes of all this at present. */
+  /** The current mode of the watchdog. */
   readonly mode: 'act' | 'dry-run'
   readonly units: readonly ForecastUnit[]
   readonly hosts: readonly ForecastHost[]
   readonly clusters: readonly ForecastCluster[]
   readonly timeline: readonly ForecastMoment[]
-  /** When mains is back, as is supposed. */
+  /** The assumed time at which mains returns. */
   readonly mainsBackAfterMs?: number
-  /** `horizon`: it was not over after a day. */
+  /** The value `horizon` means that the simulation had not finished after one day. */
   readonly ends: 'over' | 'horizon'
-  /** What was supposed, as sentences. */
+  /** The assumptions, as text for the user. */
   readonly supposed: readonly string[]
 }
 
 export type ForecastMoment = {
   readonly afterMs: number
-  /** `supposed`: not said by the plan, but done to it. */
+  /** The code `supposed` marks an assumed external event, as opposed to one that the plan reports. */
   readonly code: EventCode | 'supposed'
   readonly sentence: string
   readonly host?: string
@@ -39,28 +39,28 @@ export type ForecastMoment = {
 
 export type ForecastUnit = {
   readonly unit: string
-  /** As it reports them now. */
+  /** The values that the UPS currently reports. */
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly watts?: number
-  /** What it carries, in watts where its hosts are metered; what is left over is `rest`. */
+  /** The load of each host, in watts if it is metered. `restRatio` is the share of the remaining load. */
   readonly loads: readonly { readonly host: string; readonly watts?: number; readonly ratio: number }[]
   readonly restRatio: number
-  /** Charge when mains is back. */
+  /** The charge when mains returns. */
   readonly leftPercent?: number
-  /** When its battery was empty while something ran on it. */
+  /** The time at which the battery ran out under load. */
   readonly emptyAfterMs?: number
 }
 
 export type ForecastHost = HostNeed & {
   readonly stage?: string
   readonly offAfterMs?: number
-  /** It ran when its battery was empty. */
+  /** The time at which the host lost power while still running. */
   readonly lostPowerAfterMs?: number
   readonly backAfterMs?: number
 }
 
-/** What each stage leaves of a cluster's votes. */
+/** The votes that a cluster has left after each stage. */
 export type ForecastCluster = {
   readonly cluster: string
   readonly ha: 'nothing-managed' | 'disarm' | 'ignore' | 'none'

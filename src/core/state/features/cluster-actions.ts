@@ -2,17 +2,20 @@ import { list, spell } from '../../phrase.ts'
 import type { At } from '../../time.ts'
 
 /**
- * Everything that can be done to a Proxmox cluster. Each action is safe to repeat, so one whose result was lost is sent
- * again. Guests are named like `qemu/100`; `host` is the name of a node in the configuration.
+ * The actions on a Proxmox cluster. Each is idempotent, so it is resent if its result is lost. Guests are identified
+ * like `qemu/100`, and `host` is a node's name in the configuration.
  */
 export type ClusterAction =
-  /** Makes HA release the watchdogs of the nodes. Done when verified. */
+  /** Makes HA release the node watchdogs, and completes once that is verified. */
   | ({ readonly do: 'quiet-ha' } & HaWay)
-  /** Undoes `quiet-ha` of the same way. Done when verified. */
+  /** Undoes a `quiet-ha` that used the same method, and completes once that is verified. */
   | ({ readonly do: 'arm-ha' } & HaWay)
   /** Sets or clears these flags, in this order. */
   | { readonly do: 'ceph-flags'; readonly set: boolean; readonly flags: readonly CephFlag[] }
-  /** A clean shutdown, and a hard stop after `timeoutMs`; with `force` at once. Done when it is seen stopped. */
+  /**
+   * Shuts a guest down, and force-stops it after `timeoutMs`, or at once with `force`. It completes when the guest is
+   * seen stopped.
+   */
   | {
       readonly do: 'stop-guest'
       readonly node: string
@@ -20,11 +23,11 @@ export type ClusterAction =
       readonly timeoutMs: number
       readonly force?: boolean
     }
-  /** Done when it is seen running, or its task has succeeded. */
+  /** Starts a guest, and completes when the guest is seen running or the task has succeeded. */
   | { readonly do: 'start-guest'; readonly node: string; readonly guest: string }
   /**
-   * A VM moves live; a container is restarted, and has `timeoutMs` to shut down. Done when its task has succeeded, which
-   * for a guest of HA only means that HA was asked.
+   * Migrates a VM live, or restarts a container on the target, allowing `timeoutMs` for its shutdown. It completes when
+   * the task succeeds, which for an HA guest only means that HA accepted the request.
    */
   | {
       readonly do: 'migrate-guest'
@@ -33,17 +36,25 @@ export type ClusterAction =
       readonly target: string
       readonly timeoutMs: number
     }
-  /** Done when the order was accepted; probes and meters show that it is off. */
+  /** Shuts a node down, and completes when the command is accepted. Probes and meters show when the node is off. */
   | { readonly do: 'shutdown-node'; readonly node: string; readonly host: string; readonly by: 'api' | 'ssh' }
-  /** Wake-on-LAN from another node, and from the watchdog too where `mac` is known. Done when sent. */
+  /**
+   * Sends Wake-on-LAN from another node, and also from the watchdog if `mac` is known. It completes once that is sent.
+   */
   | { readonly do: 'wake'; readonly node: string; readonly host: string; readonly mac?: string }
-  /** Runs a replication job ahead of its schedule. Done when it is scheduled. */
+  /** Runs a replication job ahead of its schedule, and completes once it is scheduled. */
   | { readonly do: 'replicate'; readonly node: string; readonly job: string }
 
 export type HaWay =
-  /** HA as a whole, from pve-ha-manager 5.1.3 on. `mode`: what becomes of its resources meanwhile, by default `ignore`. */
+  /**
+   * Disarms HA as a whole, which needs pve-ha-manager 5.1.3. `mode` sets how resources are treated meanwhile, and
+   * defaults to `ignore`.
+   */
   | { readonly way: 'disarm'; readonly mode?: 'freeze' | 'ignore' }
-  /** Each service is set to `ignored`, and later back to its request. LRMs hold their watchdogs for ten more minutes. */
+  /**
+   * Sets each service to `ignored`, and later restores its requested state. The LRMs hold their watchdogs for ten more
+   * minutes.
+   */
   | { readonly way: 'ignore'; readonly services: readonly HaRequestedState[] }
 
 /** An HA resource and its requested state, such as `vm:100` and `started`. */
@@ -53,21 +64,24 @@ export type CephFlag = 'pause' | 'nodown' | 'nobackfill' | 'norebalance' | 'nore
 
 export type ActionOf<Kind extends ClusterAction['do']> = Extract<ClusterAction, { readonly do: Kind }>
 
-/** The plan for power failures migrates nothing. */
+/** An action of the power failure plan, which never migrates guests. */
 export type AddressedAction = Exclude<ClusterAction, ActionOf<'migrate-guest'>> & { readonly cluster: string }
 
-/** An action as a plan sends it, once its id is on disk. After `limitMs` its result counts as unclear. */
+/** An action as it is sent after its ID has been committed. After `limitMs`, its outcome counts as unclear. */
 export type PlanAction = AddressedAction & { readonly id: string; readonly limitMs: number }
 
-/** `failed`: certain that it was not done. `unclear`: it may have been, or may still come. */
+/**
+ * The result of an action. `failed` means that it definitely had no effect; `unclear` means that it may have had one,
+ * or still may.
+ */
 export type ActionResult = {
   readonly outcome: 'done' | 'failed' | 'unclear'
   readonly code: string
-  /** For people, without secrets. */
+  /** A message for the user, which never contains a secret. */
   readonly sentence: string
 }
 
-/** In the imperative: `shut down pve2 through the API`. */
+/** Describes an action in the imperative, such as `shut down pve2 through the API`. */
 export function describeAction(action: ClusterAction & { readonly cluster: string }): string {
   switch (action.do) {
     case 'quiet-ha':
@@ -95,8 +109,8 @@ export function describeAction(action: ClusterAction & { readonly cluster: strin
 }
 
 /**
- * The stored record of an action and its retries. Its owner keeps it in its own row, so it is committed before the action
- * is sent. The names of the fields were released.
+ * The stored record of an action and its retries. Its owner keeps it in its own row, so it is committed before the
+ * action is sent. The field names are part of the released format.
  */
 export type Attempt = {
   readonly attempts: number
@@ -105,7 +119,7 @@ export type Attempt = {
   readonly askedAt?: At
   /** An action that has no result by this time counts as lost. */
   readonly lostAt?: At
-  /** The last action was accepted. It is repeated only if it has no effect. */
+  /** Whether the last action was accepted. It is then repeated only if it has no effect. */
   readonly taken?: boolean
   /** The earliest time of the next retry. */
   readonly nextAt?: At

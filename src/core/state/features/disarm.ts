@@ -1,35 +1,35 @@
 import type { At } from '../../time.ts'
 
 /**
- * What somebody wants of one node's watchdog, across restarts. HA is armed and disarmed for the whole cluster; only
- * watchdog-mux belongs to one node. Everything that may have to be undone is written here before it is done.
+ * The stored request to disarm or arm one node's watchdog. HA is disarmed for the whole cluster; only watchdog-mux is
+ * per node. Each change that may have to be undone is recorded here before it is made.
  */
 export type DisarmRow = {
   readonly cluster: string
   readonly node: string
   readonly goal: 'disarmed' | 'armed'
-  /** The mux, too, and it stays away after a reboot. */
+  /** Whether watchdog-mux is also stopped and masked, so that it stays off after a reboot. */
   readonly forGood: boolean
   readonly mode: 'freeze' | 'ignore'
   readonly by: string
   readonly reason?: string
   readonly madeAt: At
-  /** Unless for good: for how long, and when it is armed again whatever happens. */
+  /** The duration of a temporary disarm, and the deadline at which the watchdog is armed again. */
   readonly forMs?: number
   readonly rearmAt?: At
-  /** That the node's reset could cost quorum is accepted. */
+  /** Whether the operator accepts that a reset of the node could cost quorum. */
   readonly acceptsQuorumLoss: boolean
-  /** This row owns the disarming of HA: it has asked for it, is about to, or has joined another owner. */
+  /** Whether this row owns the disarming of HA: it has requested it, is about to, or has joined another owner. */
   readonly haAsked: boolean
-  /** watchdog-mux was, or was about to be, masked or stopped. */
+  /** Whether watchdog-mux has been, or is about to be, masked or stopped. */
   readonly muxTouched: boolean
-  /** Since when this goal is pursued. */
+  /** The time at which the current goal was set. */
   readonly since: At
-  /** When HA was last asked for this goal. */
+  /** The time of the last request to HA for this goal. */
   readonly askedAt?: At
-  /** When the goal was reached. */
+  /** The time at which the goal was reached. */
   readonly settledAt?: At
-  /** How it stands, for people. */
+  /** A status message for the user. */
   readonly note: string
 }
 

@@ -1,34 +1,36 @@
 import type { At } from '../../time.ts'
 
-/** What one probe kind can prove about a host: that its kernel runs, that its userland runs, or nothing (a BMC). */
+/**
+ * What a probe type can prove about a host: that its kernel runs, that its userland runs, or nothing (as for a BMC).
+ */
 export type Proof = 'kernel' | 'userland' | 'none'
 
 /**
- * What a probe says. `silence` is an honest lack of an answer. `probe-broken` means that the probe itself could not
- * work (no fping, the loopback canary got no reply): it proves nothing about the host.
+ * The outcome of a probe. `silence` means that it ran and got no reply. `probe-broken` means that it could not run
+ * (fping is missing, or even localhost did not reply), which proves nothing about the host.
  */
 export type Says = 'life' | 'silence' | 'probe-broken'
 
-/** One probe's answer, with its time and its vantage. */
+/** The result of one probe, with its time and origin. */
 export type Evidence = {
   readonly host: string
   readonly vantage: string
   /** The probe's name within the host, such as `icmp` or `https:8006`. */
   readonly channel: string
-  /** The round in which it was asked; 0 for a probe outside the rounds (the last look before an OFF). */
+  /** The round in which the probe was sent, or 0 for one outside the rounds, such as the final probe before an OFF. */
   readonly round: number
   readonly says: Says
   readonly proves: Proof
   readonly sentAt: At
   readonly receivedAt: At
-  /** A few words for people: `12.3 ms`, `connection refused`, `fping is not installed`. */
+  /** A short description for the user, such as `12.3 ms`, `connection refused` or `fping is not installed`. */
   readonly detail: string
-  /** It could not be asked since its address is a name that nobody knows, as one that was mistyped. */
+  /** Whether the probe could not be sent because the host name does not resolve. */
   readonly noSuchName?: boolean
 }
 
-/** What is concluded about a host from its fresh evidence. */
+/** The state of a host, as concluded from its fresh probe results. */
 export type Verdict = 'up' | 'wedged' | 'down' | 'unknown'
 
-/** Evidence, grouped by the name of the host or reference that it is about. */
+/** Probe results, grouped by the name of the host or reference target. */
 export type AnswersByHost = ReadonlyMap<string, readonly Evidence[]>

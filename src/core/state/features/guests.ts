@@ -1,20 +1,20 @@
 import type { EventCode } from '../../codes.ts'
 import type { At } from '../../time.ts'
 
-/** What QEMU can do when a watchdog expires (`$watchdog_fmt` in PVE/QemuServer.pm, qemu-server 9.2.6). */
+/** The actions that QEMU can take when a watchdog expires (`$watchdog_fmt` in PVE/QemuServer.pm, qemu-server 9.2.6). */
 export const WATCHDOG_ACTIONS = ['reset', 'shutdown', 'poweroff', 'pause', 'debug', 'none'] as const
 export type WatchdogAction = (typeof WATCHDOG_ACTIONS)[number]
 
 export const WATCHDOG_VERDICTS = ['fed', 'unfed', 'unknown', 'paused', 'pending', 'not-running', 'none'] as const
 export type WatchdogVerdict = (typeof WATCHDOG_VERDICTS)[number]
 
-/** The systems for which there are lines to paste. */
+/** The guest operating systems for which set-up commands are available. */
 export const GUEST_SYSTEMS = ['debian', 'ubuntu', 'alma', 'windows'] as const
 export type GuestSystem = (typeof GUEST_SYSTEMS)[number]
 
 export type WatchdogDevice = { readonly model: string; readonly action: WatchdogAction }
 
-/** From a VM's `watchdog` setting, in which both parts are optional. */
+/** Parses a VM's `watchdog` setting, in which both the model and the action are optional. */
 export function deviceOf(setting: string): WatchdogDevice {
   const action = WATCHDOG_ACTIONS.find((each) => setting.includes(`action=${each}`)) ?? 'reset'
   return { model: setting.includes('ib700') ? 'ib700' : 'i6300esb', action }
@@ -27,27 +27,30 @@ export type WatchdogSettings = {
   readonly isWindows: boolean
 }
 
-/** A VM as its node sees it from outside. */
+/** A sample of a VM's state, as its node reports it. */
 export type VmSample = {
   readonly vmid: number
   /** QEMU's run state (`running`, `paused`, `watchdog`, `io-error`, ...), `stopped`, or `unresponsive`. */
   readonly state: string
-  /** Node and pid of its QEMU process. A start, restore, rollback or migration changes it; a reset does not. */
+  /** The node and PID of the QEMU process. A start, restore, rollback or migration changes it; a reset does not. */
   readonly process?: string
   readonly uptimeS: number
   readonly lock?: string
-  /** Read from disk, written to disk and sent. Received bytes are left out: broadcasts reach a hung VM, too. */
+  /**
+   * The bytes read from disk, written to disk and sent. Received bytes are excluded, because broadcasts also reach a
+   * hung VM.
+   */
   readonly activityBytes: number
-  /** Minor page faults since the guest booted, from its balloon driver. */
+  /** The number of minor page faults since the guest booted, from its balloon driver. */
   readonly faults?: number
 }
 
-/** What the agent can read about the running Linux kernel. */
+/** The facts about the running Linux kernel that the guest agent can read. */
 export type GuestBoot = {
   readonly id: string
-  /** Missing if no driver has taken the i6300esb. */
+  /** The watchdog device, or undefined if no driver has claimed the i6300esb. */
   readonly timer?: {
-    /** `watchdog0`. */
+    /** The device name, such as `watchdog0`. */
     readonly name: string
     readonly active: boolean
     readonly timeoutS: number
@@ -55,62 +58,65 @@ export type GuestBoot = {
   }
 }
 
-/** What only a command inside the guest can find out. */
+/** The facts that require running a command inside the guest. */
 export type GuestInspection = {
   readonly kernel: string
   readonly module: 'loaded' | 'available' | 'missing'
   /** Files that blacklist the module. */
   readonly blacklists: readonly string[]
-  /** Programs that hold a watchdog open, with its name. */
+  /** The programs that hold a watchdog device open, each with the device's name. */
   readonly feeders: readonly { readonly timer: string; readonly program: string }[]
 }
 
 export type ResetCause = 'watchdog' | 'probable' | 'recovery'
 export type Witness = 'journal' | 'agent' | 'balloon' | 'status'
 
-/** What is stored about a VM. */
+/** The stored record of a VM. */
 export type GuestRecord = {
   readonly counts: Readonly<Record<ResetCause, number>>
-  /** The last expiry, who has accounted for it, and how many counted ones the journal has yet to show. */
+  /**
+   * The last watchdog expiry, the sources that have reported it, and the number of counted expiries not yet seen in the
+   * journal.
+   */
   readonly last?: { readonly at: At; readonly seenBy: readonly Witness[]; readonly unlogged: number }
   /** The newest journal lines that were counted. */
   readonly lines: readonly string[]
-  /** The budget: resets by recovery in the last day, and in this outage. */
+  /** The resets by recovery in the last 24 hours and in this outage, which count towards the limits. */
   readonly resets: readonly At[]
   readonly outageResets: number
-  /** Valid for one QEMU process. */
+  /** Facts that are valid only for one QEMU process. */
   readonly run: {
     readonly process?: string
     readonly bootId?: string
     readonly paused?: boolean
     readonly agentAnswered?: boolean
-    /** The addresses at which it last answered probes. */
+    /** The addresses at which the VM last replied to probes. */
     readonly answeredAt?: readonly string[]
   }
 }
 
-/** What an unbroken series of polls has shown. It is not stored: after a gap the evidence is collected again. */
+/** The observations from an unbroken series of polls. They are not stored, and are collected again after a gap. */
 export type GuestSigns = {
   readonly sample?: VmSample
   readonly sampledAt?: At
   readonly faults?: { readonly count: number; readonly changedAt: At }
-  /** The fault counter started over between `from` and `at`, and nothing has explained that yet. */
+  /** An unexplained reset of the page fault counter between `from` and `at`. */
   readonly restart?: { readonly from: At; readonly at: At }
-  /** When qmeventd last logged a reset of any kind. */
+  /** The time at which qmeventd last logged a reset of any kind. */
   readonly loggedResetAt?: At
   readonly boot?: GuestBoot
   readonly visitedAt?: At
-  /** The last disk or network activity, or reply of the agent or to a probe. */
+  /** The time of the last disk or network activity, agent reply or probe reply. */
   readonly aliveAt?: At
-  /** Since then it has been `running` without any of these. */
+  /** The time since which the VM has been `running` without any sign of life. */
   readonly stillSince?: At
-  /** Unanswered pings of the agent since `stillSince`. */
+  /** The number of unanswered agent pings since `stillSince`. */
   readonly misses?: number
-  /** The first unanswered ping since the agent last answered, whatever else has shown life. */
+  /** The time of the first unanswered ping since the agent last replied, regardless of other signs of life. */
   readonly agentLostAt?: At
   readonly probesDead?: boolean
   readonly healthySince?: At
-  /** When something outside the guest last explained why it stands still. */
+  /** The last time at which an external cause explained the VM's inactivity. */
   readonly excusedAt?: At
 }
 

@@ -1,39 +1,40 @@
 import type { At } from '../../time.ts'
 
 /**
- * `leader`: holds the leader's key, and alone acts. `follower`: watches, and keeps a copy of the leader's rows. `detached`:
- * has known no leader for a whole lease; it watches and notifies on its own, and begins nothing.
+ * The role of an instance. The `leader` holds the leader key and is the only one that acts. A `follower` monitors, and
+ * replicates the leader's rows. A `detached` instance has seen no leader for a whole lease; it monitors and notifies on
+ * its own, but starts no actions.
  */
 export type Role = 'leader' | 'follower' | 'detached'
 
 export type VantagePolicy = {
-  /** How many other instances must have probed a host before its power is cut. */
+  /** The number of other instances that must have probed a host before its power is cut. */
   readonly witnesses: number
   readonly aloneForMs: number
   readonly whenAlone: 'act' | 'hold'
 }
 
-/** What one instance sees of one host. */
+/** One instance's probe results for one host. */
 export type Sighting = {
   readonly verdict: 'up' | 'wedged' | 'down'
-  /** Of the fastest probe in the last round; missing where none got a reply. */
+  /** The response time of the fastest probe in the last round, or undefined if none got a reply. */
   readonly answerMs?: number
   /** The share of recent rounds without any reply, from 0 to 1. */
   readonly loss: number
 }
 
-/** By host. One that the instance cannot judge is left out. */
+/** Probe results by host. Hosts without a reliable verdict are omitted. */
 export type Sightings = Readonly<Record<string, Sighting>>
 
-/** What the core knows of the other instances. Lost at a restart. */
+/** The current state of the other instances. It is not persisted. */
 export type PairNow = {
   readonly role: Role
   readonly policy: VantagePolicy
-  /** Why this instance may not act; missing on a leader that etcd confirms. */
+  /** The reason why this instance may not act. It is undefined on a leader that etcd has confirmed. */
   readonly refusal?: string
-  /** By the names of the other instances whose reports are fresh. */
+  /** The fresh reports of the other instances, by instance name. */
   readonly vantages: Readonly<Record<string, Sightings>>
-  /** Since when each dead host has had too few witnesses. */
+  /** The time since which too few other instances have probed each dead host. */
   readonly aloneSince?: Readonly<Record<string, At>>
 }
 

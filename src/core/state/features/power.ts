@@ -1,64 +1,64 @@
 import { list } from '../../phrase.ts'
 import type { At } from '../../time.ts'
 
-/** Who makes a request about a target's power. Earlier wins. */
+/** The sources of power requests, from the highest priority to the lowest. */
 export const PURPOSES = ['operator', 'ups', 'maintenance', 'update', 'recovery'] as const
 export type Purpose = (typeof PURPOSES)[number]
 
 export type Goal = 'on' | 'off' | 'cycle' | 'hands-off'
 
-/** When a request ends by itself. `release` never does: only its owner ends it. */
+/** The expiry of a request. With `release`, it lasts until its owner ends it. */
 export type Until = { readonly at: At } | { readonly renewedAt: At; readonly ttlMs: number } | 'release'
 
-/** A request about a target's power. Requests never act; the arbiter picks the winner. */
+/** A request about a target's power. A request does nothing by itself; the arbiter chooses which one to carry out. */
 export type PowerRequest = {
   readonly id: string
-  /** Raised by each change of the request, so that an operation knows which request it carries out. */
+  /** A counter that increases with each change, so that an operation knows which version of the request it serves. */
   readonly revision: number
   /** A host's name, `outlet:DEVICE/OUTLET` for a bare outlet, or `*` for every host (hands-off only). */
   readonly target: string
   readonly purpose: Purpose
-  /** The person or the part that made it, such as `cli:root` or `recovery`. */
+  /** The user or component that made the request, such as `cli:root` or `recovery`. */
   readonly by: string
   readonly reason: string
   readonly goal: Goal
-  /** Purposes whose requests on the same target do not count while this one stands. */
+  /** The purposes whose requests for the same target are ignored while this one exists. */
   readonly blocks: readonly Purpose[]
   readonly until: Until
   readonly madeAt: At
-  /** An operator's word that a protected outlet may be switched this once. */
+  /** Whether the operator allows a protected outlet to be switched for this request. */
   readonly overridesProtected?: boolean
-  /** A supervised cycle that proves the mapping of host and outlet. */
+  /** Whether this is a supervised cycle that verifies which outlet powers the host. */
   readonly verifiesMapping?: boolean
   /** Overrides the configured time between OFF and ON, for an operator's cycle. */
   readonly holdMs?: number
 }
 
-/** One switchable thing of one device: an outlet of a strip, a BMC's chassis (`outlet` is then an empty string). */
+/** Identifies an outlet of a power strip, or the chassis of a BMC, for which `outlet` is empty. */
 export type DeviceRef = { readonly device: string; readonly outlet: string }
 
 export function outletKey(ref: DeviceRef): string {
   return `${ref.device}/${ref.outlet}`
 }
 
-/** `outlet strip/1`, or `outlets left/1 and right/1`. */
+/** Formats outlets for a message, such as `outlet strip/1` or `outlets left/1 and right/1`. */
 export function outletList(legs: readonly { readonly ref: DeviceRef }[]): string {
   return `${legs.length === 1 ? 'outlet' : 'outlets'} ${list(legs.map(({ ref }) => outletKey(ref)))}`
 }
 
-/** What each kind of power operation is called in a sentence. */
+/** The name of each kind of power operation in messages. */
 export const OPERATION_NAMES = { cycle: 'power cycle', off: 'power-off', on: 'power-on' } as const
 
 /**
- * What a device reports against one of its outlets. `cause` is a clause that names the setting or the condition, such as
- * `PowerLock1 is set`. outlet-faults.ts explains each kind.
+ * A fault that a device reports for an outlet. `cause` names the setting or condition, such as `PowerLock1 is set`.
+ * outlet-faults.ts explains each kind.
  */
 export type ReportedFault = {
   readonly kind: 'locked' | 'tripped' | 'auto-off' | 'stays-off' | 'ignores-commands'
   readonly cause: string
 }
 
-/** One reading of an outlet. `watts` is missing where the device has no meter. */
+/** One reading of an outlet. `watts` is undefined if the device has no meter. */
 export type Reading = {
   readonly state: 'on' | 'off' | 'unknown'
   readonly watts?: number
@@ -69,78 +69,78 @@ export type Reading = {
 
 export type LegStep = 'planned' | 'arming' | 'turning-off' | 'off' | 'turning-on' | 'settling' | 'on'
 
-/** One outlet's part in an operation. */
+/** The progress of one outlet in a power operation. */
 export type Leg = {
   readonly ref: DeviceRef
-  /** What it was before we touched it; missing until it was read. */
+  /** The reading from before the operation switched the outlet, or undefined until it has been read. */
   readonly before?: Reading
   readonly last?: Reading
   readonly step: LegStep
   readonly identityOk?: boolean
-  /** Tries of the present step. */
+  /** The number of attempts of the current step. */
   readonly attempts: number
-  /** Not before this does the next command of this leg go out. */
+  /** The earliest time for this leg's next command. */
   readonly nextAt?: At
-  /** When the timer inside the device will turn it on by itself, if one is armed. */
+  /** The time at which the device's timer will turn the outlet on, if it is armed. */
   readonly deviceTimerAt?: At
   readonly timerArmed?: 'yes' | 'refused' | 'disarmed'
-  /** An OFF was sent whose effect may still come until then. */
+  /** The time until which an OFF that was sent may still take effect. */
   readonly offMayLandUntil?: At
-  /** Set in the transaction that queues the first OFF: from then on we owe an ON. */
+  /** Set in the transaction that queues the first OFF. From then on, the watchdog must turn the outlet back on. */
   readonly offCommittedAt?: At
   readonly offConfirmedAt?: At
   readonly onSentAt?: At
   /** The command in flight, if any. */
   readonly command?: string
   readonly lastError?: { readonly code: string; readonly sentence: string }
-  /** OFFs that were sent, or were to be. */
+  /** The number of OFF commands issued, whether or not they were sent. */
   readonly offTries?: number
 }
 
 export type Barrier = 'checking' | 'all-off' | 'holding' | 'all-on' | 'stuck'
 
-/** The durable record of switching one target. Removed when it is done; its story stays in the event history. */
+/** The durable record of switching one target. It is removed when it finishes; its events remain in the history. */
 export type PowerOperation = {
   readonly id: string
   readonly target: string
   readonly kind: 'cycle' | 'off' | 'on'
   readonly purpose: Purpose
   readonly reason: string
-  /** Which level of the target's power devices: 0 is the first choice, the next is its fallback. */
+  /** The level of power devices in use: 0 is the first choice, and each further level is a fallback. */
   readonly level: number
   readonly outage?: string
   readonly epoch: number
   readonly claim: { readonly id: string; readonly revision: number }
-  /** Hash of the target's levels when the operation was made: a reload cannot retarget it. */
+  /** A hash of the target's outlets when the operation was created, so that a reload cannot retarget it. */
   readonly mappingHash: string
   readonly legs: readonly Leg[]
-  /** The evidence that decided, as sentences. */
+  /** Descriptions of the evidence that led to the operation. */
   readonly basis: readonly string[]
   readonly barrier: Barrier
   readonly createdAt: At
   readonly holdMs: number
   readonly allOffAt?: At
-  /** When this process first saw the hold, if it was restored: the hold never lasts longer than `holdMs` from then. */
+  /** The time at which this process first saw a restored off period, which lasts at most `holdMs` from then. */
   readonly holdSeenAt?: At
   readonly mustBeOnBy?: At
-  /** The last look at the host before the first OFF. */
+  /** The final probe of the host before the first OFF. */
   readonly finalProbe?: {
     readonly askedAt: At
     readonly answeredAt?: At
     readonly alive?: boolean
     readonly sentence?: string
-    /** An OFF that rested on it came to nothing: the next one needs another look. */
+    /** Whether an OFF based on this probe had no effect, so that the next OFF needs a new probe. */
     readonly spent?: boolean
   }
-  /** Why it is being ended early. The legs that we turned off are turned on all the same. */
+  /** The reason why the operation is being aborted. Outlets that it turned off are still turned back on. */
   readonly aborted?: { readonly code: string; readonly sentence: string }
   readonly overridesProtected?: boolean
   readonly verifiesMapping?: boolean
-  /** After the OFF the target was seen unresponsive, as a right mapping demands. */
+  /** Whether the target stopped responding after the OFF, as it must if the mapping is correct. */
   readonly sawSilence?: boolean
-  /** Hosts that answered when the OFF was decided: one of them going down right after it is a wrong mapping. */
+  /** The hosts that responded when the OFF was decided. If one goes down right after the OFF, the mapping is wrong. */
   readonly othersAlive?: readonly string[]
-  /** Those of them seen unresponsive once since; asked again before it counts. */
+  /** The other hosts that have missed one probe since the OFF. They are probed again before that counts. */
   readonly othersSilent?: readonly string[]
   readonly mappingProbes?: number
   readonly turningOnSince?: At
@@ -148,14 +148,14 @@ export type PowerOperation = {
 }
 
 /**
- * What an OFF rests on, a look at the host or a person's order, is stale after this: an OFF that could not leave for its
- * device by then does not leave at all, whatever held it up.
+ * The final probe or operator request behind an OFF is stale after this time. An OFF that has not been sent by then is
+ * dropped.
  */
 export const OFF_LEAVES_WITHIN_MS = 5_000
 
 export type CommandOp = 'identify' | 'read' | 'arm' | 'disarm' | 'off' | 'on'
 
-/** One message to a device. Committed before it is sent, so a restart knows what may have been sent. */
+/** One command to a device. It is committed before it is sent, so that a restart knows what may have been sent. */
 export type Command = {
   readonly id: string
   readonly intent: string
@@ -166,11 +166,16 @@ export type Command = {
   readonly epoch: number
   /** An OFF that could not be sent by then is not sent at all. */
   readonly sendBefore: At
-  /** For `arm`, and the `off` that follows it: seconds after which the device turns the outlet on by itself. */
+  /**
+   * The seconds after which the device turns the outlet on by itself. It is set for `arm` and the `off` that follows.
+   */
   readonly armSeconds?: number
 }
 
-/** What came of a command. `ambiguous`: it may have worked, and may still. `not-sent`: certain that nothing left. */
+/**
+ * The result of a command. `ambiguous` means that it may have taken effect, or still may; `not-sent` means that it was
+ * definitely not sent.
+ */
 export type CommandResult =
   | {
       readonly outcome: 'ok'

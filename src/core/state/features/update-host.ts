@@ -1,72 +1,87 @@
-/** What an update needs to know of the inside of a host, and what it can do there. Kernels are named as by `uname -r`. */
+/**
+ * This file defines what an update reads from a host and the actions that it runs there. Kernels are named as by `uname
+ * -r`.
+ */
 
-/** Cheap to read: no network, no lock. Read every few seconds while a host upgrades or comes back. */
+/** Facts that need no network access or lock. They are polled every few seconds while a host upgrades or reboots. */
 export type HostFacts = {
   readonly bootId: string
   readonly boot: BootFacts
   /** Reasons to reboot other than the kernel, such as `/run/reboot-required exists`. */
   readonly rebootReasons: readonly string[]
-  /** apt or dpkg holds its lock, whoever started it. */
+  /** Whether any apt or dpkg process holds the package lock. */
   readonly packagesBusy: boolean
-  /** Services of Proxmox that should be active and are not (yet), such as `pve-cluster`. */
+  /** The Proxmox services that should be active but are not, such as `pve-cluster`. */
   readonly servicesDown: readonly string[]
   readonly problems: readonly HostProblem[]
-  /** The unit that was asked about, if any. */
+  /** The state of the upgrade unit, if it was queried. */
   readonly upgrade?: UpgradeUnit
 }
 
 export type BootFacts = {
   readonly loader: 'grub' | 'systemd-boot' | 'unknown'
   readonly runningKernel: string
-  /** What the boot loader takes by the owner's settings: their pin, else the newest. `try-kernel` does not change it. */
+  /**
+   * The kernel that the host is configured to boot: the pinned one, or else the newest. `try-kernel` does not change
+   * it.
+   */
   readonly nextKernel: string
-  /** The owner has pinned `nextKernel`. */
+  /** Whether the administrator has pinned `nextKernel`. */
   readonly pinned: boolean
-  /** Why the boot loader cannot clear a one-shot entry itself, such as `GRUB cannot write to LVM`. Missing where it can. */
+  /**
+   * The reason why the boot loader cannot clear a one-shot entry, such as `GRUB cannot write to LVM`. It is undefined
+   * if it can.
+   */
   readonly noOneShot?: string
   /** The kernel that `try-kernel` made the default, until `end-trial`. */
   readonly fallbackKernel?: string
 }
 
 /**
- * `blocks`: `upgrade` keeps the host from being touched at all (half-configured packages, a full disk,
- * unattended-upgrades). `reboot` keeps it from being rebooted (a DKMS module is missing for `nextKernel`, networking is
- * disabled). `nothing` is a warning (a held package). After an upgrade both kinds stop the reboot.
+ * A problem on a host. If `blocks` is `upgrade`, the host is not touched at all (half-configured packages, a full disk,
+ * unattended-upgrades). `reboot` only prevents the reboot (a missing DKMS module for `nextKernel`, disabled
+ * networking), and `nothing` is a warning (a held package). After an upgrade, both blocking kinds prevent the reboot.
  */
 export type HostProblem = {
   readonly code: string
   readonly blocks: 'upgrade' | 'reboot' | 'nothing'
-  /** Names the host, says what is wrong and what to do. */
+  /** A message that names the host, the problem and the remedy. */
   readonly sentence: string
 }
 
 /**
- * `missing`: it was never started. `failed` includes a unit that a reboot cut short. The result outlives the unit and a
- * reboot.
+ * The state of the systemd unit that runs the upgrade. `missing` means that it never started, and `failed` includes an
+ * interruption by a reboot. The result survives both the unit and a reboot.
  */
 export type UpgradeUnit = {
   readonly state: 'missing' | 'running' | 'done' | 'failed'
-  /** While it runs, what apt is doing. After a failure, why. After success, changed files that were kept, if any. */
+  /** The progress of apt while it runs, the reason after a failure, or the kept configuration files after a success. */
   readonly sentence?: string
 }
 
-/** What an upgrade would do, by a simulation after `apt-get update`. */
+/** The result of simulating the upgrade after `apt-get update`. */
 export type PendingUpgrade = {
-  /** Upgraded or newly installed. `from` is missing for new ones. */
+  /** The packages to upgrade or install. `from` is undefined for new ones. */
   readonly packages: readonly { readonly name: string; readonly from?: string; readonly to: string }[]
-  /** Why a reboot will be due afterwards, such as `kernel 6.14.11-4-pve`. Empty for a new kernel behind a pin. */
+  /**
+   * The reasons why a reboot will be needed, such as `kernel 6.14.11-4-pve`. A new kernel is not listed if another is
+   * pinned.
+   */
   readonly rebootReasons: readonly string[]
   readonly problems: readonly HostProblem[]
 }
 
-/** Each is safe to repeat, and returns within seconds. */
+/** The actions on a host. Each is idempotent and returns within seconds. */
 export type HostAction =
-  /** HA maintenance of `target`, which need not be the node on which the command runs. Done when it is queued. */
+  /**
+   * Enables or disables HA maintenance for `target`, which may be another node. It completes once the command is
+   * queued.
+   */
   | { readonly do: 'maintenance'; readonly target: string; readonly enable: boolean }
   /**
-   * Starts the upgrade in a unit of this name, unless that was started before. Done when it is started. `changedFiles`:
-   * what becomes of a configuration file that both the owner and the package have changed. After `deadlineMs` downloads
-   * are given up; dpkg is never killed.
+   * Starts the upgrade in a systemd unit of this name, unless it was already started, and completes at once.
+   * `changedFiles` decides what happens to configuration files that both the administrator and the package changed.
+   * Downloads are abandoned after `deadlineMs`, but dpkg is never killed.
    */
   | {
       readonly do: 'upgrade'
@@ -77,7 +92,10 @@ export type HostAction =
     }
   /** Makes `fallback` the default and `kernel` the one-shot entry, and reads both back. */
   | { readonly do: 'try-kernel'; readonly kernel: string; readonly fallback: string }
-  /** Undoes `try-kernel`: no one-shot entry, and `nextKernel` is the default again. */
+  /** Undoes `try-kernel` by removing the one-shot entry and making `nextKernel` the default again. */
   | { readonly do: 'end-trial' }
-  /** Reboots only while the boot id is `bootId`, and is done without a reboot otherwise. Refused while dpkg runs. */
+  /**
+   * Reboots the host if its boot ID is still `bootId`, and otherwise succeeds without a reboot. It is refused while
+   * dpkg runs.
+   */
   | { readonly do: 'reboot'; readonly bootId: string }

@@ -4,28 +4,28 @@ import type { HaRequestedState } from './cluster-actions.ts'
 import type { HostFacts, PendingUpgrade } from './update-host.ts'
 import type { SiteGuest } from './ups-site.ts'
 
-/** What has to be read for the next decision. The cluster of each host is read, too. */
+/** The hosts to read for the next decision. The cluster of each host is read as well. */
 export type WantedSight = readonly {
   readonly host: string
   readonly cluster: string
   readonly unit?: string
-  /** Run `apt-get update` and simulate the upgrade. */
+  /** If set, `apt-get update` is run and the upgrade is simulated. */
   readonly packages?: { readonly securityOnly: boolean }
-  /** Ask where each of its running guests could go. */
+  /** Whether to query the possible migration targets of the host's running guests. */
   readonly mobility: boolean
 }[]
 
-/** One look at the world. An update decides by a fresh sight, never by what it remembers of an earlier one. */
+/** One observation of the hosts and clusters. An update always decides from a fresh observation. */
 export type UpdateSight = {
-  /** When the hosts had been read. The clusters are read after that. */
+  /** The time at which the hosts had been read. The clusters are read after that. */
   readonly at: At
   /** Local time, in minutes since Monday 00:00. */
   readonly minuteOfWeek: number
   /** Names of firing alerts that block an update. */
   readonly alerts: readonly string[]
-  /** Ansible is at work in guests. */
+  /** Whether Ansible is patching guests. */
   readonly patching: boolean
-  /** By cluster; missing where no node with quorum has just answered. */
+  /** The state of each cluster. An entry is undefined if no node with quorum has just responded. */
   readonly sites: Readonly<Record<string, UpdateSite | undefined>>
   readonly hosts: Readonly<Record<string, HostSight>>
 }
@@ -33,62 +33,65 @@ export type UpdateSight = {
 export type HostSight = {
   readonly inspected: Result<{ facts: HostFacts }>
   readonly checked?: Result<{ pending: PendingUpgrade }>
-  /** By guest, such as `qemu/100`. */
+  /** The migration constraints by guest ID, such as `qemu/100`. */
   readonly mobility: Readonly<Record<string, Result<{ value: Mobility }>>>
 }
 
-/** What Proxmox says about migrating a guest. */
+/** The constraints that Proxmox reports for migrating a guest. */
 export type Mobility = {
-  /** What ties it to its node: passthrough, a bind mount, a local CD image. */
+  /** The resources that tie the guest to its node, such as passthrough, a bind mount or a local CD image. */
   readonly ties: readonly string[]
-  /** Storages of its disks. */
+  /** The storages that hold the guest's disks. */
   readonly storages: readonly string[]
-  /** Its volumes, including those that only a snapshot or a pending change refers to. */
+  /** The guest's volumes, including those that only a snapshot or a pending change refers to. */
   readonly volumes?: readonly Volume[]
-  /** Why it cannot go there, by node. */
+  /** The reason why each excluded node cannot take the guest. */
   readonly refusedBy: Readonly<Record<string, string>>
-  /** The nodes to which a strict HA rule or a restricted HA group confines it. */
+  /** The nodes to which a strict HA rule or a restricted HA group confines the guest. */
   readonly confinedTo?: readonly string[]
 }
 
 export type Volume = {
-  /** Such as `local-lvm:vm-100-disk-0`. */
+  /** The volume ID, such as `local-lvm:vm-100-disk-0`. */
   readonly id: string
   readonly storage: string
-  /** The content type that its storage has to allow. */
+  /** The content type that the volume's storage has to allow. */
   readonly content: 'images' | 'rootdir' | 'iso'
-  /** A snapshot refers to it. The saved memory of a snapshot does not count. */
+  /** Whether a snapshot refers to the volume. The saved memory of a snapshot does not count. */
   readonly hasSnapshot: boolean
-  /** False if `replicate=0` excludes it from replication. */
+  /** False if `replicate=0` excludes the volume from replication. */
   readonly replicates: boolean
 }
 
-/** How far a cluster is from losing quorum. Votes as corosync counts them (votequorum(5)). */
+/** A cluster's distance from losing quorum. Votes are counted as in corosync's votequorum(5). */
 export type QuorumMargin = {
   readonly quorate: boolean
   readonly expectedVotes: number
   readonly neededVotes: number
   readonly presentVotes: number
-  /** So many more nodes may fail, whichever they are, before quorum is lost. 0: the next one takes it. */
+  /** The number of arbitrary further nodes that can fail without losing quorum. */
   readonly survivesFailures: number
   readonly qdevice: QDevice['state']
-  /** Votes of the QDevice, present or not. Derived from its algorithm: the API does not report them. */
+  /**
+   * The votes of the QDevice, whether or not it is connected. They are derived from its algorithm, because the API does
+   * not report them.
+   */
   readonly qdeviceVotes: number
-  /** Votes that are configured and missing: of nodes that are away, and of a QDevice that does not answer. */
+  /** The votes that are missing because nodes are offline or the QDevice is not responding. */
   readonly missingVotes: number
-  /** For each node that is there: whether its loss costs quorum. */
+  /** Whether losing each online node would cost quorum. */
   readonly losingCosts: Readonly<Record<string, boolean>>
   /**
-   * Set if only some nodes lack the QDevice: the margin of the others, which still count its votes. The fields above
-   * are then the margin of the nodes that lack it. Decisions go by those, since such a node loses quorum first.
+   * The margin of the nodes that still reach the QDevice, set only if others do not. The fields above then describe the
+   * nodes without it, and decisions use those because such nodes lose quorum first.
    */
   readonly withQdevice?: QuorumMargin
 }
 
-/** What an update needs to know of a cluster with quorum. */
+/** The state of a cluster with quorum, as far as an update needs it. */
 export type UpdateSite = {
   readonly margin: QuorumMargin
-  /** How the views of the nodes differ, if they do. */
+  /** A description of any disagreement between the nodes' views. */
   readonly doubt?: string
   readonly nodes: readonly UpdateNode[]
   readonly guests: readonly UpdateGuest[]
@@ -100,37 +103,40 @@ export type UpdateSite = {
     readonly services: readonly HaRequestedState[]
     /** The nodes whose LRM holds the watchdog, or may. */
     readonly holding: readonly string[]
-    /** HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
+    /** Whether HA can be disarmed as a whole, which needs pve-ha-manager 5.1.3. */
     readonly canDisarm: boolean
-    /** Why the watchdog cannot make HA release the watchdogs at all, such as a missing privilege. */
+    /** The reason why HA cannot be made to release the watchdogs at all, such as a missing privilege. */
     readonly cannotRelease?: string
   }
-  /** A sentence for each node that runs a backup, a migration or the like. */
+  /** One message for each node that is running a backup, migration or similar task. */
   readonly tasks: readonly string[]
   readonly replication: readonly { readonly job: string; readonly isStale: boolean }[]
-  /** Missing without Ceph. `troubles`: its health checks, except for muted ones and that about `noout`. */
+  /**
+   * The state of Ceph, if it is installed. `troubles` lists its health checks, except muted ones and the one about
+   * `noout`.
+   */
   readonly ceph?: { readonly noout: boolean; readonly troubles: readonly string[] }
-  /** Such as `VM.Migrate on /vms`. */
+  /** The privileges that the API token lacks, such as `VM.Migrate on /vms`. */
   readonly missingPrivileges: readonly string[]
 }
 
 export type UpdateNode = {
   readonly node: string
-  /** Missing where no configured host is this node. */
+  /** The configured host for this node, if there is one. */
   readonly host?: string
   readonly online: boolean
-  /** 0 where it is not known. */
+  /** The uptime in seconds, or 0 if it is unknown. */
   readonly uptimeS: number
-  /** The watchdog has an API endpoint there that answers. */
+  /** Whether the watchdog has a responding API endpoint on this node. */
   readonly answers: boolean
   readonly inMaintenance: boolean
   readonly stopping: boolean
-  /** Proxmox is still starting the guests that start at boot. */
+  /** Whether Proxmox is still starting the node's `onboot` guests. */
   readonly startsGuests: boolean
   readonly memoryBytes: number
-  /** What it uses beyond its guests: its services, Ceph, the ZFS cache. */
+  /** The memory that the node uses apart from its guests, for its services, Ceph and the ZFS cache. */
   readonly ownMemoryBytes: number
-  /** Those that are active. */
+  /** The node's active storages. */
   readonly storages: readonly UpdateStorage[]
 }
 
@@ -138,29 +144,32 @@ export type UpdateStorage = {
   readonly storage: string
   readonly shared: boolean
   readonly type?: string
-  /** The content types that it allows, separated by commas. */
+  /** The allowed content types, separated by commas. */
   readonly content?: string
   /**
-   * The node itself has just reported it as active. `/cluster/resources` is no proof: it repeats the last good reading
-   * for five minutes, even across a reboot.
+   * Whether the node itself has just reported the storage as active. `/cluster/resources` is no proof, because it
+   * repeats the last good reading for five minutes, even across a reboot.
    */
   readonly confirmed?: boolean
 }
 
 export type UpdateGuest = SiteGuest & {
-  /** As configured, however little of it is in use. */
+  /** The configured memory, regardless of how much is in use. */
   readonly memoryBytes: number
   readonly replicatedTo: readonly string[]
-  /** All its replication jobs, including those that do not run. */
+  /** All replication jobs of the guest, including inactive ones. */
   readonly replicationJobs?: readonly { readonly target: string; readonly isRemoved: boolean }[]
-  /** How its last start or migration failed. Set only for a guest of HA, whose tasks the watchdog does not start itself. */
+  /**
+   * The error of the guest's last start or migration. It is set only for HA guests, whose tasks the watchdog does not
+   * start itself.
+   */
   readonly lastFailure?: string
-  /** Its requested state in HA is `stopped`, so HA shuts it down if it runs. */
+  /** Whether the guest's requested HA state is `stopped`, so that HA shuts it down if it runs. */
   readonly isStoppedInHa?: boolean
   readonly runsWatchdog: boolean
 }
 
-/** `none`: there is none configured. */
+/** The status of the QDevice. The state is `none` if no QDevice is configured. */
 export type QDevice = {
   readonly state: 'none' | 'connected' | 'failed' | 'unknown'
   readonly algorithm?: string

@@ -28,11 +28,11 @@ export type UpdatesPolicy = {
 }
 
 export type RunOptions = {
-  /** Hosts to update; all where it is missing. */
+  /** The hosts to update. The default is all of them. */
   readonly only?: readonly string[]
-  /** Default: as configured. */
+  /** Overrides the configured `securityOnly` setting. */
   readonly securityOnly?: boolean
-  /** Do not wait for a window. */
+  /** Whether to start without waiting for an update window. */
   readonly now?: boolean
 }
 
@@ -40,35 +40,44 @@ export type UpdateOrder = { readonly by: string } & (
   | ({ readonly order: 'run' } & RunOptions)
   | { readonly order: 'pause' }
   | { readonly order: 'resume'; readonly now?: boolean }
-  /** Puts the current host back into service and ends. With `force` it ends at once, and lists what is left to undo. */
+  /**
+   * Puts the current host back into service and ends the run. With `force`, the run ends at once and lists what is left
+   * to undo.
+   */
   | { readonly order: 'abort'; readonly force?: boolean }
 )
 
-/** One rolling update. At most one is live; the last ended ones are kept. */
+/** One rolling update. At most one is active, and the most recent finished ones are kept. */
 export type UpdateRun = {
   readonly id: string
   readonly by: string
   readonly startedAt: At
-  /** The same in seconds, for names on the hosts: `startedAt` changes when another instance converts it to its clock. */
+  /**
+   * The start time in seconds, used in unit names on the hosts. `startedAt` is unsuitable, because another instance
+   * converts it to its own clock.
+   */
   readonly startedS: number
   readonly securityOnly: boolean
   readonly ignoresWindows: boolean
-  /** Every host has been checked once, before the first is touched. */
+  /** Whether every host has passed the initial check, which runs before any host is changed. */
   readonly surveyed: boolean
-  /** In the order in which they are updated. */
+  /** The hosts, in the order in which they are updated. */
   readonly hosts: readonly HostUpdate[]
-  /** Raised by each step, action, result and order: a sight that was begun at another turn decides nothing. */
+  /**
+   * A counter that increases with each step, action, result and operator request. An observation that began at an
+   * earlier value is discarded.
+   */
   readonly turn: number
   readonly lastAction?: SentAction
-  /** It goes on by itself. Its deadlines, where it has any, run from `since` and `briefSince`. */
+  /** Set while the run waits for a temporary condition. Its deadlines, if any, count from `since` and `briefSince`. */
   readonly waiting?: { readonly code: string; readonly sentence: string; readonly since?: At; readonly briefSince?: At }
-  /** It goes on with `updates resume`. `by` is missing where it has stopped by itself. */
+  /** Set while the run waits for `updates resume`. `by` is undefined if the run paused itself. */
   readonly paused?: { readonly code: string; readonly sentence: string; readonly at: At; readonly by?: string }
   readonly abortedBy?: string
   readonly ended?: { readonly at: At; readonly sentence: string }
 }
 
-/** In their usual order. */
+/** The steps of a host's update, in their usual order. */
 export const HOST_STEPS = [
   'pending',
   'checking',
@@ -89,44 +98,50 @@ export type HostUpdate = {
   readonly host: string
   readonly cluster: string
   readonly step: HostStep
-  /** When the step began. */
+  /** The time at which the step began. */
   readonly since: At
   readonly startedAt?: At
   readonly finishedAt?: At
-  /** `incomplete`: packages were changed, or may have been, and the host is not verified to run them. */
+  /** The result so far. `incomplete` means that packages may have changed, and the host is not verified to run them. */
   readonly result: 'not-updated' | 'incomplete' | 'updated' | 'up-to-date'
-  /** What the last check found. `restartsCluster`: a package restarts corosync, HA or the network. */
+  /** The result of the last check. `restartsCluster` is true if a package restarts corosync, HA or the network. */
   readonly work?: {
     readonly at: At
     readonly packages: number
     readonly rebootReasons: readonly string[]
     readonly restartsCluster: boolean
   }
-  /** Active before it was touched, and so expected after a reboot. */
+  /** The storages that were active before the update, and must be active again after a reboot. */
   readonly storages: readonly string[]
   readonly guests: readonly GuestMove[]
   /** Guests that were stopped before the reboot, which starts them because of `onboot`. Each is shut down again. */
   readonly keptStopped?: readonly string[]
-  /** One of those could not be shut down. */
+  /** Set if a guest in `keptStopped` could not be shut down again. */
   readonly leftRunning?: true
-  /** These three are set before the action is sent, and removed once it is undone. */
+  /** These three fields are set before their action is sent, and removed once it is undone. */
   readonly maintenance?: true
   readonly noout?: 'requested' | 'set'
   readonly trial?: 'requested' | 'set'
-  /** How HA was asked to release the watchdogs of two nodes without a QDevice. It is kept like the three above. */
+  /**
+   * The method by which HA was asked to release the watchdogs in a two-node cluster without a QDevice. It is set before
+   * the action is sent, and removed once it is undone.
+   */
   readonly haRelease?: HaWay & { readonly isUndoing?: true }
-  /** An earlier run fell back to the running kernel, which stays the default until a newer one has booted. */
+  /** Whether an earlier run fell back to the running kernel, which stays the default until a newer one has booted. */
   readonly hadFallback?: boolean
-  /** It has answered probes since the run stopped waiting for its boot. */
+  /** Set if the host has replied to probes since the run stopped waiting for its boot. */
   readonly upSinceStop?: true
-  /** `running` from before its unit is started until the host reports otherwise: dpkg may be at work. */
+  /**
+   * The state of the upgrade unit. It is `running` from before the unit starts until the host reports otherwise,
+   * because dpkg may be active.
+   */
   readonly upgrade?: {
     readonly attempt: number
     readonly state: 'missing' | 'running' | 'done' | 'failed'
     readonly since: At
     readonly unreachableSince?: At
   }
-  /** The boot that is to end, the kernel that is expected next, and power cycles that were requested. */
+  /** The boot ID before the reboot, the kernel expected after it, and the number of power cycles requested. */
   readonly reboot?: {
     readonly bootId: string
     readonly kernel: string
@@ -134,36 +149,39 @@ export type HostUpdate = {
     /** The node that has no quorum until this host is back. */
     readonly survivor?: string
   }
-  /** Of the other nodes, in seconds, when they were first watched. A stop or a power failure clears them. */
+  /**
+   * The uptimes of the other nodes in seconds, when they were first observed. A stop or a power failure clears them.
+   */
   readonly uptimes?: Readonly<Record<string, number>>
-  /** The boot in which the canary is observed. */
+  /** The boot ID of the canary during its observation period. */
   readonly observedBootId?: string
-  /** Stops the run once this host is back in service. */
+  /** A problem that stops the run once this host is back in service. */
   readonly trouble?: Hold
-  /** Worth reading afterwards. */
+  /** Remarks for the final report. */
   readonly notes: readonly string[]
 }
 
 /**
- * `ha`: HA moves it, to a node of its own choice. `with-host`: it goes down and comes up with the reboot. `stay`: it keeps
- * running, since there is no reboot. `blocked`: it keeps the host from being updated.
+ * The way a guest is handled during its host's update. With `ha`, HA moves it to a node of its choice. With
+ * `with-host`, it stops and starts with the reboot. With `stay`, it keeps running because there is no reboot. `blocked`
+ * prevents the update.
  */
 export type GuestWay = 'ha' | 'migrate' | 'shut-down' | 'with-host' | 'stay' | 'blocked'
 
 export type Placement = {
-  /** `qemu/100`. */
+  /** The guest ID, such as `qemu/100`. */
   readonly guest: string
   readonly name: string
   readonly way: GuestWay
   readonly target?: string
-  /** What happens to it and why, as a full sentence. */
+  /** A message that says what happens to the guest and why. */
   readonly sentence: string
 }
 
 export type GuestMove = Placement & {
-  /** `left`: it is not back as it was, which the host's notes explain. */
+  /** The guest's progress. `left` means that it could not be restored, which the host's notes explain. */
   readonly step: 'leaving' | 'away' | 'back' | 'left'
-  /** How often it was found on the host again after it had left. */
+  /** The number of times that the guest reappeared on the host after being moved away. */
   readonly returns: number
 }
 
@@ -171,7 +189,7 @@ export type UpdateWork =
   | HostAction
   | ActionOf<'migrate-guest' | 'stop-guest' | 'start-guest' | 'ceph-flags' | 'quiet-ha' | 'arm-ha'>
 
-/** As it is sent, once its id is on disk. After `limitMs` its result counts as unclear. */
+/** An update action as it is sent after its ID has been committed. After `limitMs`, its outcome counts as unclear. */
 export type UpdateAction = {
   readonly id: string
   readonly cluster: string
@@ -183,16 +201,16 @@ export type UpdateAction = {
 /** The last action of a run. A run sends one at a time, so it needs only one attempt. */
 export type SentAction = Attempt & {
   readonly id: string
-  /** The action in the imperative. */
+  /** A description of the action in the imperative. */
   readonly what: string
-  /** Set for a migration, whose attempts are counted by guest, whatever their targets are. */
+  /** Set for a migration, whose attempts are counted per guest regardless of the target. */
   readonly subject?: string
   /** The epoch of the process that sent it. A later process never gets its result. */
   readonly epoch: number
-  /** When it was sent, and later when it ended. */
+  /** The time at which the action was sent or, once it has a result, ended. */
   readonly at: At
   readonly result?: ActionResult
 }
 
-/** A weekly window in local time. `opens`: minutes since Monday 00:00. */
+/** A weekly window in local time. `opens` is in minutes since Monday 00:00. */
 export type Window = { readonly text: string; readonly opens: readonly number[]; readonly minutes: number }

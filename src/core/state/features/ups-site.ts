@@ -1,11 +1,16 @@
 import type { At } from '../../time.ts'
 
 /**
- * How one look at a UPS went. `heard`: upsd reported a status of the UPS itself. The others are states of their own, since
- * each asks something else of people: `stale` (`ERR DATA-STALE`: the driver stands still), `driver-gone`
- * (`ERR DRIVER-NOT-CONNECTED`), `waiting` (the status is `WAIT`: the driver has only started), `unreachable` (upsd itself
- * does not answer), `refused` (user or password), `unknown-ups` (upsd has none of this name), `broken` (an answer that is
- * not the protocol's), `unclear` (words of the UPS that do not show what it runs on, such as `OFF` alone).
+ * The outcome of polling a UPS. The failures are distinct because each needs a different remedy:
+ * - `heard`: upsd reported the status of the UPS.
+ * - `stale`: the driver has stalled (`ERR DATA-STALE`).
+ * - `driver-gone`: the driver is not running (`ERR DRIVER-NOT-CONNECTED`).
+ * - `waiting`: the driver has only just started (status `WAIT`).
+ * - `unreachable`: upsd does not respond.
+ * - `refused`: upsd rejected the user or password.
+ * - `unknown-ups`: upsd has no UPS of this name.
+ * - `broken`: the response violates the protocol.
+ * - `unclear`: the status does not show the power source, such as `OFF` alone.
  */
 export type UpsHearing =
   | 'heard'
@@ -18,61 +23,64 @@ export type UpsHearing =
   | 'broken'
   | 'unclear'
 
-/** What one look at one UPS returned. Missing numbers were not reported by the UPS. */
+/** The result of one poll of a UPS. Values that the UPS did not report are undefined. */
 export type UpsReading = {
-  /** The name of the UPS in our configuration. */
+  /** The name of the UPS in the watchdog's configuration. */
   readonly ups: string
   readonly at: At
   readonly hearing: UpsHearing
   /**
-   * Which connection reported it, counted from 1 within this process: a change seen across two of them is no live
-   * change.
+   * The number of the connection, counted from 1 in this process. A change between two connections was not observed as
+   * it happened.
    */
   readonly connection: number
-  /** Tokens of `ups.status` in capitals, such as `OB`, `LB`, `DISCHRG`; empty unless `heard` or `unclear`. */
+  /**
+   * The upper-case flags of `ups.status`, such as `OB`, `LB` or `DISCHRG`. It is empty unless the outcome is `heard` or
+   * `unclear`.
+   */
   readonly status: readonly string[]
-  /** battery.charge and battery.charge.low, in percent. */
+  /** The values of battery.charge and battery.charge.low, in percent. */
   readonly chargePercent?: number
   readonly lowChargePercent?: number
-  /** battery.runtime and battery.runtime.low, in milliseconds. */
+  /** The values of battery.runtime and battery.runtime.low, in milliseconds. */
   readonly runtimeMs?: number
   readonly lowRuntimeMs?: number
-  /** ups.load, in percent of what it can carry. */
+  /** The value of ups.load, in percent of the UPS's capacity. */
   readonly loadPercent?: number
-  /** ups.realpower, or what load and nominal power make of it; ups.realpower.nominal. */
+  /** The values of ups.realpower (or an estimate from the load) and ups.realpower.nominal. */
   readonly watts?: number
   readonly nominalWatts?: number
   readonly inputVolts?: number
   readonly model?: string
-  /** ups.alarm, in the words of the driver. */
+  /** The text of ups.alarm, as the driver reports it. */
   readonly alarm?: string
-  /** ups.test.result, where the last self-test failed. */
+  /** The value of ups.test.result, if the last self-test failed. */
   readonly testFailed?: string
-  /** Why upsd rejects the LOGIN: meanwhile the primary does not wait for our hosts. */
+  /** The reason why upsd rejects the LOGIN. While it does, the NUT primary does not wait for the watchdog's hosts. */
   readonly loginRefused?: string
-  /** Why it was not heard, or what is odd about it. For people, without secrets. */
+  /** A message about a failed or unusual poll, which never contains a secret. */
   readonly sentence?: string
 }
 
-/** What a Proxmox cluster reports of itself that a plan for a power failure needs. Hosts by our names. */
+/** The state of a Proxmox cluster, as far as the power failure plan needs it. Hosts have their configured names. */
 export type PowerSite = {
   readonly cluster: string
   readonly at: At
-  /** A fresh view with quorum reported it; otherwise it is what was last known. */
+  /** Whether the data comes from a fresh view with quorum. Otherwise it is the last known state. */
   readonly trusted: boolean
   readonly nodes: readonly SiteNode[]
   readonly guests: readonly SiteGuest[]
-  /** If it is not trusted: the guests that ran in the last trusted report to this process. */
+  /** The guests that were running in the last trusted report to this process. It is set only if `trusted` is false. */
   readonly lastRunning?: readonly SiteGuest[]
   readonly ha: SiteHa
   readonly quorum?: { readonly present: number; readonly needed: number; readonly qdeviceVotes: number }
-  /** Ceph is installed and healthy enough to be asked. */
+  /** Whether Ceph is installed and its status can be read. */
   readonly ceph: boolean
-  /** Flags that are set for all of it, whoever did it. */
+  /** The cluster-wide Ceph flags, regardless of who set them. */
   readonly cephFlags?: readonly string[]
   /** Ceph's health checks, except for muted ones and the one about `noout`. */
   readonly cephTroubles?: readonly string[]
-  /** What our access to its API lacks for the plan, such as `VM.PowerMgmt on /vms`; missing where that is not known. */
+  /** The API privileges that the plan lacks, such as `VM.PowerMgmt on /vms`, or undefined if that is unknown. */
   readonly lacks?: readonly { readonly for: 'nodes' | 'guests' | 'ha' | 'ceph'; readonly sentence: string }[]
   readonly replication: readonly {
     readonly job: string
@@ -84,45 +92,45 @@ export type PowerSite = {
 
 export type SiteNode = {
   readonly node: string
-  /** Missing where no configured host is this node. */
+  /** The configured host for this node, if there is one. */
   readonly host?: string
   readonly online: boolean
   readonly votes: number
-  /** Whether Proxmox has a hardware address to wake it by; missing where that is not known. */
+  /** Whether Proxmox has a MAC address for waking the node, or undefined if that is unknown. */
   readonly wakeable?: boolean
 }
 
 export type SiteGuest = {
-  /** `qemu/100`, `lxc/101`. */
+  /** The guest ID, such as `qemu/100` or `lxc/101`. */
   readonly guest: string
   readonly name: string
   readonly node: string
-  /** Undefined where nobody knows. */
+  /** Whether the guest is running, or undefined if that is unknown. */
   readonly running?: boolean
   readonly tags: readonly string[]
   readonly onboot: boolean
-  /** Of `startup`: guests without one start last and stop first, as Proxmox does. */
+  /** The order from the `startup` setting. As in Proxmox, guests without one start last and stop first. */
   readonly order?: number
   readonly upMs?: number
   readonly downMs?: number
-  /** HA manages it: starting and stopping it is HA's, unless HA was made to let go. */
+  /** Whether HA manages the guest. HA then starts and stops it, unless HA is disarmed or ignores it. */
   readonly ha: boolean
   readonly locked: boolean
-  /** `backup`, `snapshot`, `migrate`, ...: what it is locked for. */
+  /** The kind of lock, such as `backup`, `snapshot` or `migrate`. */
   readonly lock?: string
 }
 
 export type SiteHa = {
-  /** No LRM holds a node's watchdog, and none takes one: nothing is managed, or HA is disarmed and not frozen. */
+  /** Whether no LRM holds or can take a node's watchdog, because HA manages nothing or is disarmed without a freeze. */
   readonly quiet: boolean
-  /** Nodes whose LRM holds its watchdog, or may. */
+  /** The nodes whose LRM may hold the watchdog. */
   readonly holding?: readonly string[]
   readonly disarmed?: boolean
-  /** How it can be made quiet; `none` with the reason. */
+  /** The method for making HA release the watchdogs. If it is `none`, `why` gives the reason. */
   readonly way: 'disarm' | 'ignore' | 'none'
   readonly why?: string
-  /** What HA manages now, with what was asked of it. */
+  /** The resources that HA manages, with their requested states. */
   readonly services: readonly { readonly sid: string; readonly request: string }[]
-  /** Fence, recovery or migration under way. */
+  /** A description of a fence, recovery or migration that is in progress. */
   readonly busy?: string
 }

@@ -5,40 +5,43 @@ import type { UpsReading } from './ups-site.ts'
 
 export type Supply = 'mains' | 'battery' | 'unknown'
 
-/** What is known of one UPS across restarts. Written when something of it changes, and now and then on battery. */
+/** The stored state of one UPS. It is written on each significant change and periodically, more often on battery. */
 export type UnitRow = {
   readonly unit: string
-  /** As it was last heard. */
+  /** The last reported power source. */
   readonly supply: Supply
-  /** Since when it is that. */
+  /** The time at which the power source last changed. */
   readonly since: At
   readonly heardAt: At
-  /** When it was last found on mains after a time on battery or without contact, in which its hosts may have lost power. */
+  /**
+   * The last time at which the UPS was found on mains after being on battery or unreachable, when its hosts may have
+   * lost power.
+   */
   readonly restoredAt?: At
   readonly low: boolean
   /**
-   * `latched`: FSD was there when we first looked; reported, not obeyed. `ordered`: it came while we watched; obeyed until
-   * the plan that it made has run.
+   * The state of the forced shutdown flag. `latched` means that it was already set at the first poll, so it is only
+   * reported. `ordered` means that it was seen being set, so it is obeyed until the shutdown has run.
    */
   readonly fsd: 'none' | 'latched' | 'ordered'
   readonly chargePercent?: number
   readonly runtimeMs?: number
-  /** Numbers that it has reported as more than nothing: a 0 of the others is a sensor that it does not have. */
+  /** The sensors that have reported a non-zero value. A zero from any other sensor means that the UPS lacks it. */
   readonly tells?: readonly ('charge' | 'volts')[]
 }
 
-/** What is known of one UPS now. Lost at a restart on purpose. */
+/** The current state of one UPS. It is deliberately not persisted. */
 export type UnitNow = {
   readonly unit: string
-  /** The newest look, heard or not. */
+  /** The most recent poll, whether or not it returned a usable status. */
   readonly reading: UpsReading
-  /** The newest that reported what it runs on. */
+  /** The most recent poll that showed the power source. */
   readonly heard?: UpsReading
-  /** Since when it has not reported that. */
+  /** The time since which no poll has shown the power source. */
   readonly silentSince?: At
-  /** Where its charge stood when it began to say `OL DISCHRG`, which may be either. */
+  /** The charge when the UPS began to report `OL DISCHRG`, which can mean either mains or battery. */
   readonly discharging?: { readonly at: At; readonly chargePercent: number }
-  /** What is reported as long as it lasts, so that each is reported once. */
+  /** The ongoing problems that have been reported, so that each is reported only once. */
   readonly told: readonly (
     | 'silent'
     | 'not-awaited'
@@ -51,77 +54,82 @@ export type UnitNow = {
   )[]
 }
 
-/** A power failure from its first minute until everything is back. At most one is live; ended ones are kept. */
+/** A power failure, from its start until everything is restored. At most one is active, and finished ones are kept. */
 export type PowerOutage = {
   readonly id: string
   readonly startedAt: At
   /**
-   * `on-battery`: the plan runs. `returning`: mains is back and stable, and so is what was shut down, one after the other.
-   * `over`: kept for the history.
+   * In `on-battery`, the shutdown stages run. In `returning`, mains is stable and hosts and guests are being restarted.
+   * An outage that is `over` is kept for the history.
    */
   readonly phase: 'on-battery' | 'returning' | 'over'
-  /** Only reported, because of the mode. */
+  /** Whether the steps are only reported, because the mode is dry-run. */
   readonly dryRun: boolean
-  /** Everything that is left goes now, and why. */
+  /** Set, with the reason, once all remaining hosts have to shut down at once. */
   readonly urgent?: { readonly at: At; readonly code: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
   readonly mainsBackAt?: At
   readonly returningAt?: At
   readonly endedAt?: At
-  /** How often mains failed again while we were coming back. */
+  /** The number of times that mains failed again during the restart. */
   readonly relapses: number
   readonly units: Readonly<Record<string, OutageUnit>>
   readonly stages: readonly StageProgress[]
   readonly hosts: Readonly<Record<string, HostProgress>>
   readonly clusters: Readonly<Record<string, ClusterProgress>>
-  /** By cluster and guest, such as `main/qemu/100`. */
+  /** The progress of each guest, keyed like `main/qemu/100`. */
   readonly guests: Readonly<Record<string, GuestProgress>>
-  /** What a person should read of it, oldest first, at most 200. */
+  /** The messages about this power failure, oldest first and at most 200. */
   readonly story: readonly { readonly at: At; readonly sentence: string }[]
   readonly toldNotBack?: boolean
 }
 
 export type OutageUnit = {
   readonly unit: string
-  /** Time on battery up to `since`, or all of it where that is missing. Begins again when mains fails again. */
+  /** The time on battery before `since`, or in total if `since` is undefined. It restarts when mains fails again. */
   readonly onBatteryMs: number
-  /** What it was before that. */
+  /** The time on battery before mains last failed again. */
   readonly earlierMs?: number
   readonly since?: At
-  /** Energy taken from the battery, as far as the UPS reports its power. */
+  /** The energy drawn from the battery in watt-milliseconds, if the UPS reports its power. */
   readonly wattMs: number
   readonly meteredAt?: At
   readonly lowestChargePercent?: number
   readonly lowestRuntimeMs?: number
-  /** It was not heard all the time, or said that it gives no power: what it feeds may have lost its own. */
+  /** Set if the UPS was unreachable at some point or reported its output off, so that its hosts may have lost power. */
   readonly unseen?: true
 }
 
-/** With the stage as it was configured when the failure began: a reload does not change a plan that runs. */
+/**
+ * The progress of one stage. It has a copy of the stage's configuration, so that a reload does not change a running
+ * plan.
+ */
 export type StageProgress = {
   readonly name: string
   readonly plan: StagePolicy
   /** Time on battery that replaces `plan.afterMs` while an operator's postponement is in force. */
   readonly postponedToMs?: number
   readonly begunAt?: At
-  /** If it began while the UPS was not responding: when the UPS had last reported that it was on battery. */
+  /** The time at which the UPS last reported being on battery, if the stage began while it was not responding. */
   readonly batteryHeardAt?: At
   readonly why?: string
-  /** The first node's shutdown was written down: from here on the stage is finished whatever mains does. */
+  /**
+   * The time at which the first node's shutdown was committed. From then on, the stage completes even if mains returns.
+   */
   readonly committedAt?: At
   readonly finishedAt?: At
-  /** It would cost quorum while HA is armed: it goes together with the last one. */
+  /** Set if the stage waits for the last one, because it would cost quorum while HA is armed. */
   readonly deferred?: string
 }
 
 export type HostStep =
-  /** Untouched. */
+  /** The plan has not touched the host. */
   | 'running'
-  /** Its stage has begun: HA first, then Ceph's flags, then those that go before it. */
+  /** The host's stage has begun, and it waits for HA, Ceph's flags and the hosts before it. */
   | 'preparing'
   | 'stopping-guests'
   | 'shutting-down'
   | 'off'
-  /** It did not shut down in time. */
+  /** The host did not shut down in time. */
   | 'not-off'
   | 'starting'
   | 'on'
@@ -131,25 +139,27 @@ export type HostProgress = {
   readonly cluster: string
   readonly node: string
   readonly fed: FedHost
-  /** Of its stage; -1 where it is in none and stays as long as the battery does. */
+  /** The index of the host's stage, or -1 if it has none and runs until the battery is empty. */
   readonly stage: number
-  /** What it took of what its UPS can carry before the failure, in percent; missing where no UPS reported its load. */
+  /**
+   * The host's load before the failure, in percent of its UPS's capacity. It is undefined if no UPS reported its load.
+   */
   readonly takesPercent?: number
   readonly step: HostStep
   readonly since: At
-  /** Nothing of it is waited for any more before it is ordered down. */
+  /** Whether the host is ready for its shutdown command. */
   readonly ready?: boolean
-  /** The order to shut down. */
+  /** The attempts to shut the host down or start it. */
   readonly ask: Attempt
   readonly shutdownAt?: At
   readonly offAt?: At
-  /** When it was last asked by probe outside the rounds. */
+  /** The time of the last probe outside the regular rounds. */
   readonly lookedAt?: At
   readonly startBegunAt?: At
-  /** Which of its ways is tried now, and since when. */
+  /** The index of the start method that is being tried, and when it began. */
   readonly way?: number
   readonly wayAt?: At
-  /** When a packet or its outlet may last have switched it on, by whichever way. */
+  /** The latest time at which a Wake-on-LAN packet or the outlet may have switched the host on. */
   readonly switchedOnAt?: At
   readonly rounds?: number
   readonly onAt?: At
@@ -158,16 +168,19 @@ export type HostProgress = {
 
 export type ClusterProgress = {
   readonly cluster: string
-  /** `free`: there was nothing to be quieted. `refused`: it could not be; the plan goes on as far as that is safe. */
+  /**
+   * The progress of disarming HA. `free` means that there was nothing to disarm. `refused` means that it failed, and
+   * the plan continues as far as is safe.
+   */
   readonly ha: 'armed' | 'quieting' | 'quiet' | 'free' | 'refused' | 'arming' | 'rearmed'
   readonly haWay?: 'disarm' | 'ignore'
   readonly haServices: readonly HaRequestedState[]
   readonly haSince?: At
-  /** Its services are out of its hands since then, but LRMs may hold their watchdogs still. */
+  /** The time since which HA has ignored its services. The LRMs may still hold their watchdogs. */
   readonly haFollowedAt?: At
   readonly haAsk: Attempt
   readonly ceph: 'clear' | 'setting' | 'set' | 'clearing'
-  /** Flags of ours that are set, or may be. Missing where an earlier version has set them: then it is all of its six. */
+  /** The flags that the plan may have set. It is undefined if an earlier version set them, which always set all six. */
   readonly cephFlags?: readonly CephFlag[]
   readonly cephAsk: Attempt
   readonly replicated: readonly string[]
@@ -184,18 +197,21 @@ export type GuestProgress = {
   readonly order?: number
   readonly downMs: number
   readonly upMs: number
-  /** Shut down to spare the battery, not because its node goes. */
+  /** Whether the guest is shut down to save battery, rather than because its node shuts down. */
   readonly shed: boolean
   readonly ha: boolean
   readonly onboot: boolean
   readonly step: 'to-stop' | 'stopping' | 'stopped' | 'left' | 'to-start' | 'starting' | 'running' | 'given-up'
   readonly ask: Attempt
-  /** It cannot be shut down, or started, for now: reported, and the others go on without it while it is asked again. */
+  /**
+   * Set if the guest cannot be shut down or started for now. This is reported and retried, while the other guests
+   * continue.
+   */
   readonly heldUp?: 'stop' | 'start'
   readonly stopAskedAt?: At
   readonly stoppedAt?: At
   readonly startedAt?: At
 }
 
-/** How long something took the last times, newest last, at most five. Key: `guest:main/qemu/100`, `node:pve2`, `boot:pve2`. */
+/** Up to five measured durations, newest last. The key is like `guest:main/qemu/100`, `node:pve2` or `boot:pve2`. */
 export type LearnedTime = { readonly key: string; readonly tookMs: readonly number[] }

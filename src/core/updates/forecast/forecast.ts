@@ -18,16 +18,18 @@ import { opensInMs } from '../windows.ts'
 import { HostModel } from './model.ts'
 import type { HostForecast, UpdateForecast } from './types.ts'
 
-/** Far more decisions than a host takes, for itself and for each guest. */
+/** Generous limits on the number of simulated decisions, per host and per guest. */
 const TURNS_PER_HOST = 100
 const TURNS_PER_GUEST = 10
 /**
- * A run places all remaining guests again after each migration, which takes quadratic time to play. For a host with more
- * guests than this, the first placement is played to its end.
+ * A run places all remaining guests again after each migration, which takes quadratic time to simulate. Above this
+ * number of guests, the forecast keeps the first placement.
  */
 const MAX_GUESTS_PLACED_AGAIN = 20
 
-/** `sight` has the packages and the guests' mobility of every host of `run`. */
+/**
+ * The input of an update forecast. `sight` must include the packages and migration constraints of every host in `run`.
+ */
 export type Question = {
   readonly state: State
   readonly policy: UpdatesPolicy
@@ -36,7 +38,10 @@ export type Question = {
   readonly now: At
 }
 
-/** Plays a run with the code that decides. Guests return after each host, so each starts from the cluster as it is. */
+/**
+ * Simulates a run with the real decision code. Guests return after each host, so every host starts from the current
+ * state of the cluster.
+ */
 export function forecastUpdate(question: Question): UpdateForecast {
   const { state, policy, run, sight, now } = question
   const hosts: HostForecast[] = []
@@ -76,7 +81,7 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
   }
   const { pending } = scene.checked
   const { boot, objections, ...played } = play(question, update, scene, pending, startMs)
-  // The model leaves out what passes by itself, so that is asked of the cluster as it is.
+  // The model omits temporary conditions, so they are checked against the real cluster.
   const passing = [
     ...clusterObjections(state, scene, now),
     ...startObjections(state, policy, scene, now),
@@ -106,7 +111,7 @@ function forecastHost(question: Question, update: HostUpdate, startMs: number): 
   }
 }
 
-/** Notes what objects, and goes on. */
+/** Records objections instead of waiting or stopping, so that the simulation continues. */
 class OverrulingEdit extends RunEdit {
   readonly objections: Hold[] = []
 
@@ -164,7 +169,9 @@ function play(question: Question, update: HostUpdate, scene: FullScene, pending:
   }
 }
 
-/** Takes guests that block the host out of the model, so that the rest of its update shows. Answers them. */
+/**
+ * Removes the guests that block the host from the model, so that the rest of its update can be shown, and returns them.
+ */
 function clearTheWay(policy: UpdatesPolicy, scene: FullScene, model: HostModel, reboots: boolean): Placement[] {
   const { placements } = placeGuests(policy, { ...scene, site: model.site }, reboots)
   const placed = new Set(placements.filter(({ way }) => way !== 'blocked').map(({ guest }) => guest))

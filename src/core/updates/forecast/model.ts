@@ -12,17 +12,17 @@ const GUEST_MS = 30_000
 const UPGRADE_MS = 60_000
 const PACKAGE_MS = 3_000
 const REBOOT_MS = 3 * 60_000
-/** Gigabit Ethernet. Local disks come on top, and are not counted. */
+/** Assumes Gigabit Ethernet. The time to copy local disks is not included. */
 const BYTES_PER_MS = 110_000
-/** How a check names a new kernel among its reasons to reboot. */
+/** Matches the reboot reason for a new kernel. */
 const NEW_KERNEL = /^kernel (\S+)/
 
-/** One host and its cluster, as they would be if everything that objects had passed and every action worked. */
+/** Simulates one host and its cluster, assuming that all objections have cleared and every action succeeds. */
 export class HostModel {
   facts: HostFacts
   #site: UpdateSite
   readonly #guests: Map<string, UpdateGuest>
-  /** Whether `#guests` has changed since `#site` was made. */
+  /** Whether the guests have changed since the cached cluster state was built. */
   #isChanged = true
   readonly #node: string
   readonly #pending: PendingUpgrade
@@ -47,13 +47,13 @@ export class HostModel {
     return this.#site
   }
 
-  /** Guests that a person has to deal with first. */
+  /** Removes the guests that an operator would have to deal with first. */
   remove(isInTheWay: (guest: UpdateGuest) => boolean): void {
     for (const { guest } of runningOn(this.site, this.#node).filter(isInTheWay)) this.#guests.delete(guest)
     this.#isChanged = true
   }
 
-  /** Returns all that the current step still has to do with guests, as they are placed now and in the order of the run. */
+  /** Returns the remaining guest actions of the current step, for the current placement and in the order of the run. */
   guestWork({ step, guests: moves }: HostUpdate): readonly UpdateWork[] {
     const isLeaving = step === 'entering-maintenance' || step === 'draining'
     return (isLeaving ? moves : moves.toReversed()).flatMap((move): UpdateWork[] => {
@@ -71,7 +71,7 @@ export class HostModel {
     })
   }
 
-  /** Answers how long it takes. */
+  /** Simulates an action, and returns its duration in milliseconds. */
   carryOut(work: UpdateWork, moves: readonly GuestMove[]): number {
     switch (work.do) {
       case 'maintenance':
@@ -108,7 +108,8 @@ export class HostModel {
         }
         const isHaReleased = survivorOf(this.site, this.#node) !== undefined
         for (const { guest, onboot, ha, isStoppedInHa } of guestsOn(this.site, this.#node)) {
-          // While HA is released, the boot also starts its guests. Those that the run has shut down still need a start by HA.
+          // While HA is released, the boot also starts HA guests. Those that the run has shut down still have to be
+          // started through HA.
           if (onboot && (!ha || (isStoppedInHa && isHaReleased))) this.#setGuest(guest, { running: true })
         }
         return REBOOT_MS

@@ -2,13 +2,13 @@ import type { Hold } from '../../codes.ts'
 import type { PendingUpgrade } from '../../state/features/update-host.ts'
 import type { HostStep, Placement } from '../../state/features/updates.ts'
 
-/** What a run would do if it began now and nothing objected. Times are rough estimates. */
+/** A preview of a run that begins now and is not blocked. Times are rough estimates. */
 export type UpdateForecast = {
   readonly securityOnly: boolean
-  /** Until the next window; 0 where it would begin at once. */
+  /** The time until the next update window, or 0 if the run would begin at once. */
   readonly startsInMs: number
   readonly takesMs: number
-  /** What speaks against more than one host, or against the run as such. */
+  /** The objections that apply to several hosts or to the whole run. */
   readonly objections: readonly Hold[]
   readonly hosts: readonly HostForecast[]
 }
@@ -17,14 +17,14 @@ export type HostForecast = {
   readonly host: string
   readonly canary: boolean
   readonly runsWatchdog: boolean
-  /** Missing where the host could not be checked; its objections say why. */
+  /** The pending packages. It is undefined if the host could not be checked, which its objections explain. */
   readonly packages?: PendingUpgrade['packages']
-  /** Empty where it is not rebooted. */
+  /** The reasons for a reboot, or an empty list if none is needed. */
   readonly rebootReasons: readonly string[]
-  /** What happens if that reboot hangs, as a sentence. */
+  /** A message that says what happens if the reboot hangs. */
   readonly ifRebootHangs?: string
   readonly guests: readonly Placement[]
-  /** Each action in the imperative, `atMs` after the start of the run. Empty for a host that is up to date. */
+  /** The planned actions, each `atMs` after the start of the run. It is empty for a host that is up to date. */
   readonly steps: readonly { readonly atMs: number; readonly step: HostStep; readonly what: string }[]
   readonly takesMs: number
   readonly objections: readonly Hold[]

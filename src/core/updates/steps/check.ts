@@ -18,10 +18,10 @@ import { finishHost } from './finish.ts'
 
 type Work = NonNullable<HostUpdate['work']>
 
-/** Their upgrade restarts what an active LRM needs to feed its watchdog. */
+/** Upgrading these packages restarts services that an active LRM needs to feed its watchdog. */
 const CLUSTER_PACKAGES = /^(?:corosync|libknet|pve-ha-manager|pve-cluster|ifupdown2|openvswitch-switch|frr)/
 
-/** Checks all hosts before the first is touched. What passes by itself is left for the turn of each host. */
+/** Checks all hosts before any is changed. Temporary conditions are checked later, when each host's turn comes. */
 export function survey(edit: RunEdit, sight: UpdateSight): void {
   const objections = edit.run.hosts.flatMap((host) => {
     const seen = fullSceneOf(edit.draft.state, sight, host)
@@ -58,10 +58,10 @@ export function check(edit: RunEdit, scene: FullScene): void {
   })
 }
 
-/** Stores what a check of the packages found, if this sight has one. */
+/** Stores the result of the package check, if this observation includes one. */
 function takeCheck(edit: RunEdit, scene: FullScene): Hold[] {
   const { checked, facts, host } = scene
-  // Somebody else's apt makes the check fail, and leaves packages half-configured for a moment.
+  // Another apt process makes the check fail, and leaves packages half-configured for a moment.
   if (facts.packagesBusy) return busyObjections(scene)
   if (checked === undefined) return []
   if (!checked.ok) return [{ code: 'apt', sentence: checked.sentence, lasting: true }]

@@ -9,7 +9,10 @@ import { guestIn, runningOn } from '../site.ts'
 /** Proxmox's own default for a guest without `down=`. */
 export const GUEST_DOWN_MS = 180_000
 
-/** HA guests that cannot move, or for which HA might choose a bad node, go first: in maintenance HA decides alone. */
+/**
+ * Puts the node into HA maintenance. HA guests that cannot move, or that HA might place badly, are handled first,
+ * because HA chooses the targets during maintenance.
+ */
 export function enterMaintenance(edit: RunEdit, scene: Scene): void {
   if (!scene.site.ha.inUse || scene.node.inMaintenance) return edit.go('draining')
   const leaving = plan(edit, scene)
@@ -33,7 +36,7 @@ function leftToHa({ name }: GuestMove): string {
   return `HA did not move ${name} on request, so it chose the node itself.`
 }
 
-/** One guest at a time, each placed by how the cluster stands after the one before it. */
+/** Moves the guests away one at a time, placing each according to the current state of the cluster. */
 export function drain(edit: RunEdit, scene: Scene): void {
   const leaving = plan(edit, scene)
   if (leaving === undefined) return
@@ -48,12 +51,15 @@ export function drain(edit: RunEdit, scene: Scene): void {
   if (failure !== undefined) edit.stop('guest-not-moved', failure)
 }
 
-/** Returns a sentence to append, or nothing. HA accepts every order, so only its own tasks show why one has no effect. */
+/**
+ * Returns a message about the guest's last failed task, or an empty string. HA accepts every command, so only its tasks
+ * show why one had no effect.
+ */
 export function lastFailureOf(guest: UpdateGuest | undefined): string {
   return guest?.lastFailure === undefined ? '' : ` The last task of ${guest.name} ended with: ${guest.lastFailure}.`
 }
 
-/** Whether nothing runs on the host that would have to leave before a reboot. */
+/** Reports whether no guest is left that has to leave the host before a reboot. */
 export function isDrained({ host }: RunEdit, { site, node }: Scene): boolean {
   if (site.ha.inUse && !node.inMaintenance) return false
   const goAlong = new Set(host.guests.filter(({ way }) => way === 'with-host').map(({ guest }) => guest))
@@ -64,7 +70,10 @@ export function guestOf({ site }: Scene, { guest }: Placement): UpdateGuest | un
   return guestIn(site, guest)
 }
 
-/** Stores where each guest goes, and answers those that still have to; undefined where the run waits or has stopped. */
+/**
+ * Stores each guest's placement and returns the guests that still have to leave, or undefined if the run waits or has
+ * stopped.
+ */
 function plan(edit: RunEdit, scene: Scene): readonly GuestMove[] | undefined {
   if (!haveArrived(edit, scene)) return undefined
   const { placements, objections } = placeGuests(edit.policy, scene, edit.host.work?.rebootReasons.length !== 0)
@@ -88,7 +97,7 @@ function moveOf(placement: Placement, known: GuestMove | undefined): GuestMove {
   return { ...placement, step, returns }
 }
 
-/** No further guest is moved until those that have left run again. */
+/** Reports whether the migrated guests are running again. No further guest is moved until they are. */
 function haveArrived(edit: RunEdit, scene: Scene): boolean {
   const arrived: GuestMove[] = []
   for (const move of edit.host.guests.filter(({ step }) => step === 'leaving')) {

@@ -20,7 +20,10 @@ export function observesCanary({ policy, host, run }: RunEdit): boolean {
   return policy.canary?.host === host.host && run.hosts.at(-1) !== host
 }
 
-/** The canary has to stay a member, in the same boot and with its services. A resume begins the pause again. */
+/**
+ * Checks that the canary stays online, does not reboot and keeps its services running. Resuming the run restarts the
+ * observation period.
+ */
 export function observeCanary(edit: RunEdit, scene: FullScene): void {
   const { host, since, observedBootId = scene.facts.bootId } = edit.host
   const pauseMs = edit.policy.canary?.pauseMs ?? 0
@@ -33,7 +36,7 @@ export function observeCanary(edit: RunEdit, scene: FullScene): void {
   else edit.rest('canary', `The canary ${host} is observed for ${spell(pauseMs)}.`)
 }
 
-/** The host is in service. Trouble that was put off until now stops the run, even after its last host. */
+/** Finishes a host that is back in service. A deferred problem stops the run now, even after its last host. */
 export function finishHost(edit: RunEdit): void {
   const { draft } = edit
   const { host, result, trouble } = edit.host
@@ -47,7 +50,7 @@ export function finishHost(edit: RunEdit): void {
   if (edit.run.abortedBy !== undefined || currentHost(edit.run) === undefined) endRun(draft, edit.run)
 }
 
-/** Answers the report. */
+/** Ends the run and returns its report. */
 export function endRun(draft: Draft, run: UpdateRun): string {
   const left = leftovers(run)
   const installing = run.hosts.filter(({ upgrade }) => upgrade?.state === 'running')

@@ -16,10 +16,13 @@ import { releaseWatchdogs } from './two-nodes.ts'
 
 type Reboot = NonNullable<HostUpdate['reboot']>
 
-/** How long a guard may refuse the power cycle of a hung host before a person is called. */
+/** The time for which a guard may block the power cycle of a hung host before the operator is alerted. */
 const GUARD_WAIT_MS = 2 * 60_000
 
-/** A fallback from an earlier run is the default until a trial succeeds, whatever the policy says now. */
+/**
+ * Reports whether the new kernel is booted as a one-time trial. A fallback from an earlier run requires a trial
+ * regardless of the current policy.
+ */
 export function triesKernel(policy: UpdatesPolicy, boot: BootFacts): boolean {
   const isWanted = policy.onHungReboot === 'cycle' || boot.fallbackKernel !== undefined
   return isWanted && boot.noOneShot === undefined && boot.runningKernel !== boot.nextKernel
@@ -28,7 +31,7 @@ export function triesKernel(policy: UpdatesPolicy, boot: BootFacts): boolean {
 export function reboot(edit: RunEdit, scene: FullScene): void {
   const { facts, site } = scene
   const { bootId, boot } = facts
-  // A power failure or a person has rebooted it meanwhile, which also uses up a one-shot entry.
+  // A power failure or a person has rebooted the host in the meantime, which also consumes a one-shot entry.
   if (edit.host.reboot !== undefined && edit.host.reboot.bootId !== bootId) return edit.go('booting')
   if (rebootReasonsOf(facts).length === 0) return edit.go('starting-guests', { result: 'updated' })
   if (!isDrained(edit, scene)) return edit.go('entering-maintenance')
@@ -52,8 +55,8 @@ export function reboot(edit: RunEdit, scene: FullScene): void {
 }
 
 /**
- * Returns the stopped guests that Proxmox starts at boot. It leaves those of HA to HA (`startall` in PVE/API2/Nodes.pm),
- * except while HA ignores them, as it does for the reboot of one of two nodes.
+ * Returns the stopped guests that Proxmox starts at boot. It skips HA guests (`startall` in PVE/API2/Nodes.pm), except
+ * while HA ignores them, as it does during a reboot in a two-node cluster.
  */
 export function startedByReboot({ site, node }: Pick<Scene, 'site' | 'node'>): readonly UpdateGuest[] {
   const isHaReleased = survivorOf(site, node.node) !== undefined
@@ -62,7 +65,7 @@ export function startedByReboot({ site, node }: Pick<Scene, 'site' | 'node'>): r
   )
 }
 
-/** A host is back with another boot id, as a member, with its services and its storages. */
+/** Waits until the host has a new boot ID, has rejoined the cluster, and has its services and storages back. */
 export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
   const { host, storages } = edit.host
   const expected = edit.host.reboot as Reboot
@@ -77,7 +80,7 @@ export function awaitBoot(edit: RunEdit, sight: UpdateSight): void {
   if (!node.online || isAlone(site, host) || missesSurvivor)
     return edit.wait('not-member', `${host} has booted, but has not rejoined the cluster.`)
   if (edit.isHeldBy(serviceObjections(seen.scene))) return
-  // The cluster is read after the new boot id, so what the node has confirmed is from this boot.
+  // The cluster is read after the new boot ID, so the confirmed storages are from this boot.
   const confirmed = node.storages.filter((storage) => storage.confirmed).map(({ storage }) => storage)
   const missing = storages.filter((name) => !confirmed.includes(name))
   if (missing.length > 0) {
@@ -116,10 +119,11 @@ function whileAway(edit: RunEdit, expected: Reboot, sshError: string): void {
   if (draft.state.hostsNow[host]?.verdict === 'up') {
     return edit.stop('ssh', `${late}: it responds to probes, but not to SSH. ${sshError}`)
   }
-  // Whoever has aborted the run may be at work at the console.
+  // The operator who aborted the run may be working at the console.
   if (run.abortedBy !== undefined)
     return edit.stop('reboot-hung', `${late}. To end the run without it, abort with --force.`)
-  // After a hang on the way down the one-shot entry is still unused: only a second cycle gets past it.
+  // After a hang during shutdown, the one-shot entry is still unused, so it takes a second cycle to reach the fallback
+  // kernel.
   const maxCycles = trial === 'set' ? 2 : 1
   if (policy.onHungReboot !== 'cycle' || run.paused || subject === undefined || expected.cycles >= maxCycles) {
     return edit.stop('reboot-hung', `${late}. Check its console.`)

@@ -9,12 +9,12 @@ import { GUEST_DOWN_MS, guestOf, lastFailureOf } from './drain.ts'
 import { finishHost, observesCanary } from './finish.ts'
 import { rearmHa } from './two-nodes.ts'
 
-/** HA moves its guests back by itself once a node leaves maintenance; it is asked only after this. */
+/** HA moves its guests back once a node leaves maintenance, so a migration is requested only after this time. */
 const HA_RETURN_MS = 90_000
 /** Proxmox begins to start guests a little after its services are up. */
 const ONBOOT_MS = 90_000
 
-/** Starts what was shut down, unless Proxmox has. HA guests follow after the maintenance. */
+/** Starts the guests that were shut down, unless Proxmox already has. HA guests follow after the maintenance ends. */
 export function startGuests(edit: RunEdit, scene: Scene): void {
   // HA ignores the shutdown of a guest that it regards as stopped, so it is armed only after those are down again.
   if (edit.host.haRelease !== undefined && edit.host.keptStopped?.length) {
@@ -51,7 +51,10 @@ function waitForOnboot(edit: RunEdit, { host }: Scene): void {
   edit.wait('guests-starting', `${host} is starting its guests.`)
 }
 
-/** Shuts down the guests that were stopped before the reboot and were started by it. Returns true if none of them runs. */
+/**
+ * Shuts down the guests that were stopped before the reboot and were started by it. Returns true if none of them is
+ * running.
+ */
 function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
   for (const id of edit.host.keptStopped ?? []) {
     const guest = guestIn(site, id)
@@ -70,7 +73,7 @@ function stopAgain(edit: RunEdit, { site, node }: Scene): boolean {
   return true
 }
 
-/** Stores in one change which guests already run on their host again. */
+/** Records, in a single change, the guests that are already running on their host again. */
 function noteReturned(edit: RunEdit, scene: Scene): void {
   const returned = edit.host.guests.filter((move) => move.step === 'away' && isBack(scene, move, guestOf(scene, move)))
   edit.setGuests(returned.map((move) => ({ ...move, step: 'back' })))
@@ -82,7 +85,10 @@ function isBack({ node }: Scene, { way }: GuestMove, guest: UpdateGuest | undefi
   return guest?.node === node.node && guest.running === true && guest.lock !== 'migrate'
 }
 
-/** Sent even where maintenance does not show: the command that enables it may still be in HA's queue. */
+/**
+ * Ends HA maintenance. The command is sent even if maintenance is not visible, because the command that enables it may
+ * still be queued.
+ */
 export function leaveMaintenance(edit: RunEdit, { node, host }: Scene): void {
   const work = { do: 'maintenance', target: node.node, enable: false } as const
   if (hasToUndo(edit, 'ha-maintenance') && !edit.hasDone(work)) {
@@ -117,22 +123,28 @@ export function returnGuests(edit: RunEdit, scene: Scene): void {
   else finishHost(edit)
 }
 
-/** A setting that the update found in place is a person's, and stays. No other owner is at work while a run takes steps. */
+/**
+ * Reports whether the update has to undo a setting. One that was already in place was made by hand, and stays. No other
+ * feature owns a setting while a run takes steps.
+ */
 function hasToUndo({ draft, host }: RunEdit, setting: SharedSetting): boolean {
   return ownersOf(draft.state, host.cluster, setting).some(({ id }) => id === 'update')
 }
 
-/** In the order in which Proxmox would start them. */
+/** Returns the guests that are not back yet, in the order in which Proxmox would start them. */
 function awayFrom({ host }: RunEdit): readonly GuestMove[] {
   return host.guests.filter(({ step }) => step === 'leaving' || step === 'away').toReversed()
 }
 
-/** Takes the next step for one guest. True once nothing more is to be done for it, so that one failure blocks no other. */
+/**
+ * Takes the next step for one guest. Returns true once it is back or has been given up, so that one failure does not
+ * block the others.
+ */
 function bringBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: UpdateGuest): boolean {
   const isHome = guest.node === scene.node.node
   const isNodeUp = scene.site.nodes.some(({ node, online }) => node === guest.node && online)
   if (!isNodeUp) return giveUp(edit, move, `${guest.name} is on ${guest.node}, which is offline.`)
-  // After an abort, an order to leave may not show yet.
+  // After an abort, an earlier migration or shutdown may not be visible yet.
   if (move.step === 'leaving' && edit.isSettling()) return false
   if (isBack(scene, move, guest)) {
     edit.setGuests([{ ...move, step: 'back' }])
@@ -157,7 +169,7 @@ function migrateBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: Update
     edit.wait('ha-moving', `HA has not moved ${name} back to ${scene.host} yet.`)
     return false
   }
-  // A person may have stopped it there, so it is not started.
+  // A person may have stopped the guest on the other node, so it is not started.
   if (!running) return !edit.isSettling() && giveUp(edit, move, `${name} was moved to ${node}, and is not running.`)
   if (isNewer(edit, scene, node) && guest.guest.startsWith('qemu/')) {
     return leave(edit, move, `${name} stays on ${node}: a VM cannot safely migrate back to an older QEMU.`)
@@ -166,14 +178,14 @@ function migrateBack(edit: RunEdit, scene: Scene, move: GuestMove, guest: Update
   return failure !== undefined && giveUp(edit, move, `${name} stays on ${node}. ${failure}${lastFailureOf(guest)}`)
 }
 
-/** That node has the new packages, and the current host does not. */
+/** Reports whether that node has the new packages while the current host does not. */
 function isNewer({ run, host: own }: RunEdit, { site }: Scene, name: string): boolean {
   if (own.work?.packages === 0 || own.upgrade?.state === 'done') return false
   const host = site.nodes.find(({ node }) => node === name)?.host
   return run.hosts.some((each) => each.host === host && (each.upgrade !== undefined || each.work?.packages === 0))
 }
 
-/** It runs, only not where it did. */
+/** Records that a guest is left as it is, with a note for the report. */
 function leave(edit: RunEdit, move: GuestMove, sentence: string): true {
   edit.note(sentence)
   edit.setGuests([{ ...move, step: 'left' }])

@@ -9,9 +9,9 @@ import { survivorOf } from '../site.ts'
 type HaRelease = NonNullable<HostUpdate['haRelease']>
 
 /**
- * Of two nodes without a QDevice, the other node loses quorum when this one reboots or restarts corosync, and fences
- * itself if its LRM holds the watchdog. Reports whether the current sight proves that no LRM holds it or can take it.
- * Otherwise it asks HA to release the watchdogs, or waits.
+ * In a two-node cluster without a QDevice, the other node loses quorum when this one reboots or restarts corosync, and
+ * fences itself if its LRM holds the watchdog. Returns true if no LRM holds or can take the watchdog. Otherwise it asks
+ * HA to release the watchdogs, or waits.
  */
 export function releaseWatchdogs(edit: RunEdit, { site, node }: Scene): boolean {
   if (survivorOf(site, node.node) === undefined) return true
@@ -40,7 +40,10 @@ function releaseFor({ host, run }: RunEdit, { canDisarm, services }: Scene['site
   }
 }
 
-/** Undoes `releaseWatchdogs`, and reports whether that is done. A scene exists only while the cluster has quorum. */
+/**
+ * Undoes the release of the watchdogs, and reports whether that is done. It is called only while the cluster has
+ * quorum.
+ */
 export function rearmHa(edit: RunEdit): boolean {
   const { haRelease, cluster } = edit.host
   if (haRelease === undefined) return true
@@ -53,6 +56,6 @@ export function rearmHa(edit: RunEdit): boolean {
     edit.set({ turn: edit.run.turn + 1 })
   } else if (next.do === 'wait') edit.rest('ha-disarmed', `HA stays disarmed for ${next.reason}.`)
   else edit.send(work, { haRelease: { ...haRelease, isUndoing: true } })
-  // The next step needs a sight in which HA manages its guests again.
+  // The next step needs a new observation in which HA manages its guests again.
   return false
 }

@@ -6,10 +6,13 @@ import type { RunEdit } from '../run-edit.ts'
 import type { FullScene } from '../scene.ts'
 import { releaseWatchdogs } from './two-nodes.ts'
 
-/** An upgrade may restart the network and sshd, but not for this long. */
+/** An upgrade may restart the network and sshd, but that never takes this long. */
 const UNREACHABLE_MS = 5 * 60_000
 
-/** The start time keeps it apart from the units of a state that was lost, whose ids began at 1, too. */
+/**
+ * Returns the name of the upgrade's systemd unit. It includes the start time, because run IDs restart at 1 after the
+ * state is lost.
+ */
 export function unitOf({ id, startedS }: UpdateRun, attempt: number): string {
   return `proxmox-watchdog-${id}-${startedS}-upgrade-${attempt}`
 }
@@ -30,7 +33,7 @@ export function upgrade(edit: RunEdit, scene: FullScene): void {
   )
 }
 
-/** What the host says now counts, whatever the check expected. */
+/** Decides on the reboot from the host's current state, regardless of what the check predicted. */
 function afterUpgrade(edit: RunEdit, scene: FullScene): void {
   const rebootReasons = rebootReasonsOf(scene.facts)
   const reboots = rebootReasons.length > 0
@@ -40,7 +43,7 @@ function afterUpgrade(edit: RunEdit, scene: FullScene): void {
   else edit.go('starting-guests', { work, result: 'updated' })
 }
 
-/** Follows a running unit, also while the run is paused or the power is out: others wait for its end. */
+/** Monitors a running upgrade, even during a pause or a power failure, because other features wait for it to end. */
 export function watchUpgrade(edit: RunEdit, known: NonNullable<HostUpdate['upgrade']>, { inspected }: HostSight): void {
   const { host } = edit.host
   if (!inspected.ok) {

@@ -5,26 +5,28 @@ import type { FedHost, UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 
-/** What a UPS carries beside the hosts, such as switches and its own losses, where nobody measures it. */
+/**
+ * The assumed share of a UPS's load that is not hosts, such as switches and its own losses, if that is not measured.
+ */
 const SUPPOSED_REST_RATIO = 0.2
 
-/** How often energy is added up: each time is a write. */
+/** The interval at which the energy is summed up. Each update costs a write. */
 const METER_EVERY_MS = 15_000
 
 export type UnitLoads = {
   readonly unit: string
   readonly watts?: number
-  /** What each host takes of all; together with `restRatio` 1. */
+  /** Each host's share of the load. The shares and `restRatio` add up to 1. */
   readonly hosts: readonly { readonly host: string; readonly watts?: number; readonly ratio: number }[]
   readonly restRatio: number
 }
 
-/** How the load of a UPS is made up: by the meters of its hosts' outlets where there are some, otherwise in equal parts. */
+/** Splits the load of a UPS among its hosts, by their outlet meters if available and otherwise equally. */
 export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoads {
   const fed = policy.hosts.filter(({ units }) => units.includes(unit))
   const metered = fed.map(({ host, units }) => {
     const watts = wattsOf(state, host)
-    // With two supplies each UPS carries a part.
+    // A host with two power supplies splits its load between its UPSes.
     return { host, watts: watts === undefined ? undefined : watts / units.length }
   })
   const watts = state.upsNow[unit]?.heard?.watts
@@ -45,7 +47,7 @@ export function loadsOf(state: State, policy: UpsPolicy, unit: string): UnitLoad
   return { unit, watts, hosts, restRatio: Math.max(0, 1 - taken) }
 }
 
-/** What a UPS carries now, in percent of what it can; undefined where it does not say, or is not heard. */
+/** Returns the load of a UPS in percent of its capacity, or undefined if it reports none or is not responding. */
 export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now: At): number | undefined {
   const unit = unitOf(policy, name)
   const heard = state.upsNow[name]?.heard
@@ -55,7 +57,10 @@ export function loadPercentOf(state: State, policy: UpsPolicy, name: string, now
   return watts === undefined || nominalWatts === undefined ? undefined : (watts / nominalWatts) * 100
 }
 
-/** What a host takes of what its UPS can carry, in percent; of several the most. Undefined where none reports its load. */
+/**
+ * Returns a host's load in percent of its UPS's capacity, using the highest value if it has several. Returns undefined
+ * if none reports its load.
+ */
 export function takenPercentOf(state: State, policy: UpsPolicy, { host, units }: FedHost, now: At): number | undefined {
   const parts = units.flatMap((unit) => {
     const load = loadPercentOf(state, policy, unit, now)
@@ -65,7 +70,7 @@ export function takenPercentOf(state: State, policy: UpsPolicy, { host, units }:
   return parts.length === 0 ? undefined : Math.max(...parts)
 }
 
-/** What a host draws by the meters of its first level; undefined where one of them is not read. */
+/** Returns a host's power draw from the meters of its first level, or undefined if one of them has no reading. */
 function wattsOf(state: State, host: string): number | undefined {
   const refs = state.policy.hosts.find(({ name }) => name === host)?.levels[0] ?? []
   if (refs.length === 0) return undefined
@@ -78,7 +83,7 @@ function wattsOf(state: State, host: string): number | undefined {
   return sum
 }
 
-/** Keeps how long each UPS has been on battery, how low it went, and what it gave. */
+/** Records each UPS's time on battery, lowest charge and delivered energy. */
 export function meterUnits(edit: OutageEdit): void {
   const { policy, state, now } = edit
   for (const unit of policy.units) {
@@ -106,7 +111,7 @@ function drain(edit: OutageEdit, unit: string, before: OutageUnit | undefined): 
   const { now, state } = edit
   if (before?.since === undefined) {
     const since = state.upsUnits[unit]?.since ?? now
-    // Only what this process saw begin is older than now.
+    // The start is backdated only if it was observed in this boot.
     const from = before === undefined && since.bootId === now.bootId ? since : now
     return { unit, onBatteryMs: 0, wattMs: 0, ...before, since: from, meteredAt: now }
   }

@@ -10,14 +10,14 @@ import type { Event, State } from '../../state/types.ts'
 import type { FedHost } from '../../state/ups-policy.ts'
 import type { At } from '../../time.ts'
 
-/** What a UPS says from now on; `undefined`: nothing. */
+/** The reading that a UPS returns from now on, or `undefined` if it does not respond. */
 type Words = (Partial<UpsReading> & { readonly is: string }) | undefined
 
 const SECOND = 1_000
 const MINUTE = 60
 const FULL = { is: 'OL', chargePercent: 100 }
 
-/** pve1 on two UPSes, and each second what they say: the whole core decides. */
+/** Simulates pve1 on two UPSes, and feeds their readings to the real decision code every second. */
 class Site {
   readonly events: Event[] = []
   readonly units: Record<string, Words> = { left: FULL, right: FULL }
@@ -36,7 +36,7 @@ class Site {
     return { wallMs: 1_700_000_000_000 + this.#nowS * SECOND, bootId: 'boot', monoMs: this.#nowS * SECOND }
   }
 
-  /** Lets it be said for so many seconds. */
+  /** Delivers the readings for the given number of seconds. */
   says(words: Record<string, Words>, seconds: number): this {
     Object.assign(this.units, words)
     for (let passed = 0; passed < seconds; passed += 1) {
@@ -69,13 +69,13 @@ const both = (words: Words) => ({ left: words, right: words })
 const OUT = { is: 'OB DISCHRG', chargePercent: 60 }
 const LOW = { is: 'OB DISCHRG LB', chargePercent: 8 }
 
-describe('a host that lives on either of two UPSes', () => {
+describe('a host with two redundant UPSes', () => {
   test.each<[string, Words]>([
     ['is off', { is: 'OFF' }],
     ['is low as well', LOW],
     ['is not responding', undefined],
     ['says nothing of use', { is: 'CHRG' }],
-  ])('goes down when one %s and the other is low', (_how, left) => {
+  ])('a host with two UPSes shuts down when one %s and the other is low', (_how, left) => {
     const site = new Site().says({}, 10).says(both(OUT), 40).says({ left }, 20)
     expect(site.codes).not.toContain('power-stage-would-begin')
     expect(site.codes).not.toContain('power-mains-back')
@@ -86,23 +86,26 @@ describe('a host that lives on either of two UPSes', () => {
     ['was never heard', undefined],
     ['was on mains and stopped responding', FULL],
     ['says OFF beside its OL', { is: 'OL OFF' }],
-  ])('is not carried by one that %s', (_how, left) => {
+  ])('a host with two UPSes does not count on one that %s', (_how, left) => {
     const site = new Site().says({ left }, 10)
     if (left === FULL) site.says({ left: undefined }, 20)
     expect(site.says({ right: LOW }, 30).codes).toContain('power-stage-would-begin')
   })
 
-  test.each(['OL', 'OL CHRG', 'ALARM OL RB', 'BYPASS', 'OL BYPASS'])('stays up while one says %s', (is) => {
-    const site = new Site().says({ left: { is } }, 10).says({ right: LOW }, 60)
-    expect(site.codes).not.toContain('power-outage-begun')
-  })
+  test.each(['OL', 'OL CHRG', 'ALARM OL RB', 'BYPASS', 'OL BYPASS'])(
+    'a host with two UPSes stays up while one reports %s',
+    (is) => {
+      const site = new Site().says({ left: { is } }, 10).says({ right: LOW }, 60)
+      expect(site.codes).not.toContain('power-outage-begun')
+    },
+  )
 
-  test('is not taken down by the first word that a fresh watchdog hears', () => {
+  test('a host with two UPSes is not shut down on the first reading after the watchdog starts', () => {
     const site = new Site().says({ left: undefined, right: LOW }, 10).says({ left: FULL }, 60)
     expect(site.codes).not.toContain('power-outage-begun')
   })
 
-  test('obeys the forced shutdown of one once the other is gone', () => {
+  test('a host with two UPSes obeys the forced shutdown of one once the other is unreachable', () => {
     const site = new Site().says({}, 10).says({ left: undefined }, 20)
     expect(site.says({ right: { is: 'OL FSD' } }, 5).codes).toContain('power-stage-would-begin')
     const other = new Site().says({}, 10).says({ right: { is: 'OL FSD' } }, 5)
@@ -110,10 +113,10 @@ describe('a host that lives on either of two UPSes', () => {
   })
 })
 
-describe('mains is back', () => {
+describe('the return of mains', () => {
   const failed = () => new Site('any').says({}, 10).says(both(OUT), MINUTE)
 
-  test.each(['BYPASS', 'OFF', 'CAL', 'CHRG', 'TRIM'])('is not what %s says', (is) => {
+  test.each(['BYPASS', 'OFF', 'CAL', 'CHRG', 'TRIM'])('the status %s does not count as the return of mains', (is) => {
     const site = failed().says(both({ is }), 5 * MINUTE)
     expect(site.codes).toContain('power-outage-begun')
     expect(site.codes).not.toContain('power-mains-back')
@@ -121,7 +124,7 @@ describe('mains is back', () => {
     expect(site.says(both(FULL), 1).codes).toContain('power-mains-back')
   })
 
-  test('is not said of a UPS that stays on bypass: after a while the return is tried without that word', () => {
+  test('if a UPS stays on bypass, the restart is eventually tried without a report that mains is back', () => {
     const site = failed().says(both({ is: 'BYPASS' }), 20 * MINUTE)
     expect(site.codes).not.toContain('power-mains-back')
     expect(site.codes).toContain('power-mains-unsaid')
@@ -129,26 +132,26 @@ describe('mains is back', () => {
   })
 })
 
-describe('a number that cannot be', () => {
+describe('implausible UPS values', () => {
   test.each<[string, Partial<UpsReading>]>([
     ['a runtime of 0 with a full battery', { chargePercent: 100, runtimeMs: 0 }],
     ['a runtime of 0 and no charge', { runtimeMs: 0 }],
     ['half a minute with a full battery', { chargePercent: 100, runtimeMs: 30 * SECOND }],
     ['a charge of 0 without LB', { chargePercent: 0 }],
     ['nothing in both', { chargePercent: 0, runtimeMs: 0 }],
-  ])('begins no stage: %s', (_what, numbers) => {
+  ])('an implausible value begins no stage: %s', (_what, numbers) => {
     const site = new Site('any').says(both({ is: 'OL', ...numbers }), 10)
     expect(site.says(both({ is: 'OB', ...numbers }), 2 * MINUTE).codes).not.toContain('power-stage-would-begin')
     expect(site.codes).toContain('power-outage-begun')
   })
 
-  test('is believed together with LB', () => {
+  test('a charge and runtime of 0 are trusted together with LB', () => {
     const site = new Site('any').says({}, 10).says(both({ is: 'OB LB', chargePercent: 0, runtimeMs: 0 }), 1)
     expect(site.codes).toContain('power-stage-would-begin')
     expect(site.state.upsNow.left?.heard).toMatchObject({ chargePercent: 0, runtimeMs: 0 })
   })
 
-  test('keeps no host from coming back where the UPS has no such sensor, and does where it has one', () => {
+  test('a charge of 0 blocks the restart only if the UPS has a charge sensor', () => {
     const none = new Site().says(both({ is: 'OL', chargePercent: 0 }), 5)
     expect(none.state.upsNow.left?.heard?.chargePercent).toBeUndefined()
     const real = new Site().says({}, 5).says(both({ is: 'OL CHRG', chargePercent: 0 }), 5)
@@ -159,7 +162,7 @@ describe('a number that cannot be', () => {
 describe('OL DISCHRG', () => {
   const said = { is: 'OL DISCHRG', chargePercent: 100 }
 
-  test('is mains where its input has voltage, or its charge stays', () => {
+  test('OL DISCHRG counts as mains if the input has voltage or the charge is steady', () => {
     expect(new Site().says({ left: { ...said, inputVolts: 232 } }, 40 * MINUTE).supply('left')).toBe('mains')
     expect(
       new Site()
@@ -169,51 +172,54 @@ describe('OL DISCHRG', () => {
     ).toBe('mains')
   })
 
-  test('is battery where its input has lost its voltage', () => {
+  test('OL DISCHRG counts as battery if the input has lost its voltage', () => {
     const site = new Site().says({ left: { ...FULL, inputVolts: 230 } }, 5)
     expect(site.says({ left: { ...said, inputVolts: 0 } }, 1).supply('left')).toBe('battery')
-    // One that has never reported a voltage has no such sensor.
+    // A UPS that has never reported a voltage has no such sensor.
     expect(new Site().says({ left: { ...said, inputVolts: 0 } }, 60).supply('left')).toBe('mains')
   })
 
-  test('is battery where its charge falls, until it rises', () => {
+  test('OL DISCHRG counts as battery from when the charge falls until it rises', () => {
     const site = new Site().says({ left: said }, 10)
     expect(site.says({ left: { ...said, chargePercent: 94 } }, 45 * MINUTE).supply('left')).toBe('battery')
     expect(site.says({ left: { ...said, chargePercent: 95 } }, 1).supply('left')).toBe('mains')
   })
 })
 
-describe('what holds recovery', () => {
+describe('UPS states that block recovery', () => {
   const held = (is: string, seconds = 10) => {
     const site = new Site().says({ left: { is } }, seconds)
     return unknownUnits(site.state, site.now)
   }
 
   test.each(['OL', 'BYPASS', 'OL BYPASS', 'OFF', 'ALARM OFF', 'OL OFF', 'CAL', 'OB CAL LB', 'OL ECO', 'OL TEST LB'])(
-    'is no UPS that says %s',
+    'a UPS that reports %s does not block recovery',
     (is) => {
       expect(held(is)).toEqual([])
     },
   )
 
-  test.each(['CHRG', 'LB', 'SOMETHING-NEW'])('is one that says only %s, and that is reported', (is) => {
-    expect(held(is)).toEqual(['left'])
-    const { events } = new Site().says({ left: { is } }, 30)
-    expect(events.find(({ code }) => code === 'ups-silent')?.sentence).toContain(`Its status is ${is}`)
-  })
+  test.each(['CHRG', 'LB', 'SOMETHING-NEW'])(
+    'a UPS that reports only %s blocks recovery, and this is reported',
+    (is) => {
+      expect(held(is)).toEqual(['left'])
+      const { events } = new Site().says({ left: { is } }, 30)
+      expect(events.find(({ code }) => code === 'ups-silent')?.sentence).toContain(`Its status is ${is}`)
+    },
+  )
 
-  test('is one that went from battery to OFF: its hosts are the plan’s', () => {
+  test('a UPS that went from battery to OFF blocks recovery, because the plan controls its hosts', () => {
     const site = new Site().says({ left: OUT }, 10).says({ left: { is: 'OFF' } }, 60)
     expect(site.supply('left')).toBe('battery')
   })
 
-  describe('a UPS that stopped responding on battery, for its upsd runs on the dead host,', () => {
+  describe('a UPS that stopped responding on battery because its upsd runs on the dead host', () => {
     const RUNTIME_MS = 15 * MINUTE * SECOND
     const unresponsive = (right: Words, seconds: number) =>
       new Site().says({ left: { ...OUT, runtimeMs: RUNTIME_MS }, right }, 10).says({ left: undefined, right }, seconds)
     const waitedFor = ({ state, now }: Site) => unknownUnits(state, now)
 
-    test('holds it no longer than its battery lasts where another UPS is on mains, and that is reported', () => {
+    test('an unreachable UPS stops blocking recovery once its battery must be empty, if another UPS is on mains', () => {
       const site = unresponsive(FULL, 39 * MINUTE)
       expect(site.supply('left')).toBe('battery')
       site.says({}, 2 * MINUTE)
@@ -225,13 +231,13 @@ describe('what holds recovery', () => {
       ])
     })
 
-    test('holds it for half an hour more where no other one reports mains', () => {
+    test('an unreachable UPS blocks recovery for half an hour more if no other UPS reports mains', () => {
       const site = unresponsive({ is: 'OFF' }, 65 * MINUTE)
       expect(waitedFor(site)).toEqual(['left'])
       expect(waitedFor(site.says({}, 10 * MINUTE))).toEqual([])
     })
 
-    test('is waited for again by a process that has just started, whatever the clock says', () => {
+    test('a new process waits again for an unreachable UPS, regardless of the clock', () => {
       const site = unresponsive(FULL, 42 * MINUTE)
       site.state = { ...site.state, upsNow: {} }
       expect(waitedFor(site.says({}, 9 * MINUTE))).toEqual(['left'])

@@ -2,37 +2,40 @@ import type { Supply, UnitNow, UnitRow } from '../../state/features/ups.ts'
 import type { UpsReading } from '../../state/features/ups-site.ts'
 import { type At, elapsedMs } from '../../time.ts'
 
-/** Below this a UPS that reports its input voltage has no mains. */
+/** An input voltage below this means that mains has failed. */
 const NO_INPUT_VOLTS = 50
-/** A battery that floats at its full charge loses a percent or two at times, and calls that `DISCHRG`, too. */
+/**
+ * The drop in charge that counts as draining. A fully charged battery sometimes loses a percent or two, which is also
+ * reported as `DISCHRG`.
+ */
 const DRAINED_PERCENT = 5
 const DRAINED_WITHIN_MS = 30 * 60_000
-/** So short a runtime of a battery that is at least half full contradicts itself, unless the UPS says `LB`. */
+/** A runtime this short is implausible for a battery that is at least half full, unless the UPS reports `LB`. */
 const ODD_RUNTIME_MS = 60_000
 const HALF_PERCENT = 50
-/** Some UPSes never say `OL` again: after so long without `OB` one on bypass runs on mains. */
+/** Some UPSes never report `OL` again, so one on bypass counts as on mains after this long without `OB`. */
 const BYPASS_HOLDS_MS = 10 * 60_000
 
-/** What one look at a UPS means, with only those numbers that can be believed. */
+/** The interpretation of one UPS poll, with implausible values removed. */
 export type Meaning = {
   readonly reading: UpsReading
-  /** Undefined where its flags do not show what it runs on. */
+  /** The power source, or undefined if the status flags do not show it. */
   readonly supply: Supply | undefined
   readonly tells: NonNullable<UnitRow['tells']>
   readonly discharging: UnitNow['discharging']
 }
 
 /**
- * Drivers of NUT do not agree on what they publish, and some contradict themselves. What is taken from them was read in
- * their sources (drivers/ of 2.7.4 and 2.8.0 to 2.8.3) and in reports of people:
- *
- * - `OL` and `OB` speak of the input alone (docs/new-drivers.txt), so that `OL OFF` is mains, and `OB OFF` battery: an
- *   Eaton by SNMP says that while it carries everything (issue 2278).
- * - `BYPASS` alone is what tripplitesu, apc-mib and others say in place of `OL`.
- * - `OFF` alone says nothing of mains: switched off (powercom), asleep until mains is back, or on software bypass
- *   (apc-mib), or only that apcupsd has lost its UPS (apcupsd-ups).
- * - `OL DISCHRG` is a floating battery (issue 1970), or a CyberPower UT that runs on it, with an input of 0 V (PR 811).
- * - `ACFAIL` (belkinunv) is the input, whatever else is said.
+ * Interprets a UPS reading. NUT drivers are inconsistent, so these rules come from their sources (drivers/ in 2.7.4 and
+ * 2.8.0 to 2.8.3) and from user reports:
+ * - `OL` and `OB` describe only the input (docs/new-drivers.txt), so `OL OFF` is mains and `OB OFF` is battery. An
+ *   Eaton over SNMP reports the latter while it powers everything (issue 2278).
+ * - tripplitesu, apc-mib and others report `BYPASS` alone instead of `OL`.
+ * - `OFF` alone says nothing about mains. It can mean switched off (powercom), asleep until mains returns, on software
+ *   bypass (apc-mib), or that apcupsd has lost its UPS (apcupsd-ups).
+ * - `OL DISCHRG` is a battery on float charge (issue 1970), or a CyberPower UT on battery, with an input of 0 V (PR
+ *   811).
+ * - `ACFAIL` (belkinunv) means that the input has failed, regardless of other flags.
  */
 export function meaningOf(raw: UpsReading, row: UnitRow | undefined, before: UnitNow | undefined): Meaning {
   const tells = sensors(raw, row)
@@ -51,8 +54,9 @@ function sensors({ chargePercent = 0, inputVolts = 0 }: UpsReading, row: UnitRow
 }
 
 /**
- * Numbers that cannot be: a charge of 0 from a UPS that has no such sensor, or on battery without `LB`, which comes long
- * before; a runtime of 0, which many drivers report that cannot estimate one (nutdrv_qx without `runtimecal`).
+ * Removes implausible values. A charge of 0 is dropped if the UPS has no such sensor, or is on battery without `LB`,
+ * which would come long before. A runtime of 0 is dropped because many drivers report it when they have no estimate
+ * (nutdrv_qx without `runtimecal`).
  */
 function believed(raw: UpsReading, tells: Meaning['tells']): UpsReading {
   const { chargePercent, runtimeMs, ...rest } = raw
@@ -70,7 +74,7 @@ function believed(raw: UpsReading, tells: Meaning['tells']): UpsReading {
   }
 }
 
-/** Whether there is mains at its input; undefined where it does not say. */
+/** Reports whether mains is present at the input, or returns undefined if the UPS does not say. */
 function inputOf({ status, inputVolts }: UpsReading, tells: Meaning['tells']): boolean | undefined {
   if (status.includes('ACFAIL')) return false
   return inputVolts === undefined || !tells.includes('volts') ? undefined : inputVolts >= NO_INPUT_VOLTS
@@ -87,7 +91,10 @@ function dischargingSince(
   return isSame ? since : { at, chargePercent }
 }
 
-/** A battery that loses its charge carries something; once it does it goes on to, until it is charged. */
+/**
+ * Reports whether a falling charge shows that the battery is powering the load. That stays true until the charge rises
+ * again.
+ */
 function drains(
   { status, chargePercent }: UpsReading,
   row: UnitRow | undefined,
@@ -101,7 +108,10 @@ function drains(
   return wasThat && chargePercent <= (last.chargePercent ?? 0)
 }
 
-/** A calibration discharges the battery on purpose: it is no power failure. upsmon takes `OB LB CAL` so, too. */
+/**
+ * Derives the power source from the status flags. A calibration drains the battery on purpose and is not a power
+ * failure; upsmon treats `OB LB CAL` the same way.
+ */
 function supplyBy(
   { status, at }: UpsReading,
   row: UnitRow | undefined,
@@ -116,7 +126,10 @@ function supplyBy(
   return says('DISCHRG') ? 'battery' : undefined
 }
 
-/** Carried past the battery by mains. After a power failure only `OL` says that mains is back. */
+/**
+ * Returns the power source during bypass or calibration without `OL`. After a power failure, the return of mains is not
+ * assumed at once.
+ */
 function withoutOl(row: UnitRow | undefined, at: At): Supply {
   if (row === undefined || row.supply === 'mains') return 'mains'
   const isLong = row.supply === 'unknown' && elapsedMs(row.since, at) >= BYPASS_HOLDS_MS

@@ -6,10 +6,10 @@ import type { State } from '../../state/types.ts'
 import type { FedHost, UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { type At, elapsedMs } from '../../time.ts'
 
-/** How long a fresh process waits to hear a UPS itself before it acts on what an earlier one heard. */
+/** A new process waits this long for its own reading of a UPS before it acts on the stored one. */
 const FIRST_WORD_MS = 30_000
 
-/** Its UPSes that are on battery, where by its policy that puts the host on battery, and may be acted upon. */
+/** Returns the UPSes that put the host on battery and whose status is reliable enough to act on. */
 export function drainingUnits(state: State, policy: UpsPolicy, host: FedHost, now: At): readonly UnitRow[] {
   const isAwaited =
     host.onBatteryWhen === 'all' && host.units.some((name) => isFirstWordAwaited(state, policy, name, now))
@@ -17,9 +17,9 @@ export function drainingUnits(state: State, policy: UpsPolicy, host: FedHost, no
 }
 
 /**
- * Whether what is known of a UPS on battery may be acted upon. What an earlier process of the same boot heard may be,
- * after a moment. What was heard before our own machine went down may not: mains may have been back for hours, and to
- * shut down what has just come back is the boot loop.
+ * Reports whether an on-battery status may be acted on. A stored status from the same boot may be, after a short wait.
+ * One from an earlier boot may not, because mains may have returned long ago, and shutting down again would cause a
+ * boot loop.
  */
 function mayActOn(state: State, row: UnitRow, now: At): boolean {
   if (state.upsNow[row.unit]?.heard !== undefined) return true
@@ -27,7 +27,7 @@ function mayActOn(state: State, row: UnitRow, now: At): boolean {
   return elapsedMs(roundOf(state).startedAt, now) >= FIRST_WORD_MS
 }
 
-/** A fresh process knows the others of a host by what an earlier one heard: one of them may carry it by now. */
+/** Reports whether a new process is still waiting for its first reading of a UPS, which may be back on mains by now. */
 function isFirstWordAwaited(state: State, policy: UpsPolicy, name: string, now: At): boolean {
   const known = state.upsNow[name]
   if (wordsOf(known) !== undefined || known?.heard !== undefined) return false
@@ -36,14 +36,14 @@ function isFirstWordAwaited(state: State, policy: UpsPolicy, name: string, now: 
 }
 
 export type Battery = {
-  /** Time on battery so far; moments of mains in between do not reset it. */
+  /** The total time on battery. Short periods on mains do not reset it. */
   readonly onBatteryMs: number
   readonly chargePercent?: number
   readonly runtimeMs?: number
   readonly low: boolean
 }
 
-/** What is left for a host that is on battery: with `any` by the worst of its UPSes, with `all` by the best. */
+/** Returns the remaining battery of a host: that of its worst UPS with `any`, or of its best with `all`. */
 export function batteryOf(
   state: State,
   policy: UpsPolicy,
@@ -54,7 +54,7 @@ export function batteryOf(
   const rows = drainingUnits(state, policy, host, now)
   if (rows.length === 0) return undefined
   const isAll = host.onBatteryWhen === 'all'
-  // What one that is off or not responding had left when it last spoke carries nobody while another one drains.
+  // The last reported charge of a UPS that is off or unreachable is ignored while another UPS is draining.
   const alive = isAll ? rows.filter(({ unit }) => isAlive(state, policy, unit, now)) : []
   const each = (alive.length === 0 ? rows : alive).map((row) =>
     leftOf(state, unitOf(policy, row.unit), outage, row, now),
@@ -87,7 +87,7 @@ function pick(numbers: readonly (number | undefined)[], best: boolean): number |
   return best ? Math.max(...known) : Math.min(...known)
 }
 
-/** A UPS that is not responding is taken to drain on as it said last. */
+/** Returns the remaining battery of one UPS. If it is not responding, its last reported runtime is counted down. */
 function leftOf(
   state: State,
   unit: UnitPolicy | undefined,
@@ -112,7 +112,7 @@ function leftOf(
 
 export type Hurry = { readonly because: 'low-battery' | 'forced-shutdown'; readonly sentence: string }
 
-/** Why a host has to go down now whatever its stage: its battery is low, or its UPS has said that it will cut. */
+/** Returns why a host must shut down now regardless of its stage: a low battery or a forced shutdown. */
 export function hurryOf(
   state: State,
   policy: UpsPolicy,
@@ -132,8 +132,8 @@ export function hurryOf(
 }
 
 /**
- * A forced shutdown that was seen to come is an order, even with mains present: the primary will cut the UPS. A host that
- * lives on either of several has it once none is left: one that is off, or has long stopped responding, carries it no more.
+ * Reports whether a forced shutdown applies to a host. It applies even on mains, because the NUT primary will cut the
+ * UPS. For a host with redundant UPSes, all of them must be in forced shutdown, off or unreachable.
  */
 export function isOrderedDown(state: State, { units, onBatteryWhen }: FedHost): boolean {
   const isOrdered = (unit: string): boolean => state.upsUnits[unit]?.fsd === 'ordered'
@@ -142,7 +142,7 @@ export function isOrderedDown(state: State, { units, onBatteryWhen }: FedHost): 
   return units.some(isOrdered) && (onBatteryWhen === 'any' || units.every((unit) => isOrdered(unit) || isGone(unit)))
 }
 
-/** Whether the plan may take a host down: the battery carries it, or its UPS has ordered it. */
+/** Reports whether the plan may shut a host down, because it is on battery or under a forced shutdown. */
 export function isToGo(state: State, policy: UpsPolicy, outage: PowerOutage, fed: FedHost, now: At): boolean {
   return isOrderedDown(state, fed) || batteryOf(state, policy, outage, fed, now) !== undefined
 }

@@ -8,11 +8,11 @@ import type { UnitPolicy, UpsPolicy } from '../../state/ups-policy.ts'
 import { elapsedMs } from '../../time.ts'
 import { type Meaning, meaningOf } from './meaning.ts'
 
-/** How old what is on disk of a UPS may be: on battery it is what a restart goes on from. */
+/** The maximum age of the stored UPS state. It is short on battery, because a restart continues from it. */
 const KEPT_ON_BATTERY_MS = 15_000
 const KEPT_ON_MAINS_MS = 10 * 60_000
 
-/** Takes in what was read of the UPSes. Readings of others than the configured ones are dropped. */
+/** Records UPS readings. Readings of a UPS that is not configured are dropped. */
 export function takeReadings(draft: Draft, readings: readonly UpsReading[]): void {
   const { ups } = draft.state.policy
   if (ups === undefined) return
@@ -45,7 +45,7 @@ function unclear(reading: UpsReading): UpsReading {
   return { ...reading, hearing: 'unclear', sentence }
 }
 
-/** Words that do not show what it runs on leave that as it was last known. */
+/** Stores the status of a UPS. If it does not show the power source, the last known source is kept. */
 function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: UnitRow | undefined): void {
   const isLow = reading.status.includes('LB')
   const fsd = fsdBy(draft, reading, before, supply)
@@ -66,7 +66,10 @@ function takeWords(draft: Draft, { reading, supply, tells }: Meaning, before: Un
   if (before === undefined || isWorthKeeping(row, before)) draft.put('upsUnits', row.unit, row)
 }
 
-/** A worn battery drops its load at once, and upsd may then be gone before it has reported anything. */
+/**
+ * Reports whether the hosts may have lost power. A worn battery drops its load at once, possibly before upsd reports
+ * anything.
+ */
 function wasInterrupted({ state }: Draft, before: UnitRow | undefined): boolean {
   if (before === undefined) return false
   const reported = state.upsNow[before.unit]?.told ?? []
@@ -89,8 +92,8 @@ function isWorthKeeping(row: UnitRow, before: UnitRow): boolean {
 }
 
 /**
- * FSD is a latch that survives the return of power: a node that obeyed it at its start would shut down again and again.
- * So it is an order only where it was seen to come: on one connection, or while the UPS was on battery all along.
+ * Classifies the FSD flag. It stays set after power returns, so obeying it at start-up would cause repeated shutdowns.
+ * It is obeyed only if it appeared during one connection, or while the UPS was continuously on battery.
  */
 function fsdBy(
   draft: Draft,
@@ -147,7 +150,7 @@ type Sign = {
   readonly say: (words: UpsReading) => string
 }
 
-/** What a UPS says to be wrong with itself. Each has an alert of its own. */
+/** The problems that a UPS can report about itself. Each has its own alert. */
 export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
   'replace-battery': {
     code: 'ups-replace-battery',
@@ -166,7 +169,7 @@ export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
   },
   off: {
     code: 'ups-off',
-    // Some say it on battery while they carry everything, and some while they calibrate.
+    // Some models report `OFF` on battery while they power everything, and some during calibration.
     holds: ({ status }) => status.includes('OFF') && !status.includes('OB') && !status.includes('CAL'),
     say: () => 'reports that its output is off',
   },
@@ -182,12 +185,12 @@ export const UNIT_TROUBLES: Readonly<Record<UnitTrouble, Sign>> = {
   },
 }
 
-/** Words of a driver within a sentence: they may end as one themselves. */
+/** Removes trailing punctuation from a driver's text, so that it can be embedded in a message. */
 function said(words: string): string {
   return words.replace(/[.!\s]+$/, '')
 }
 
-/** Reports once what is wrong with a UPS, and once that it is over. */
+/** Reports each problem of a UPS once, and reports when a UPS responds again. */
 export function watchUnits(draft: Draft, policy: UpsPolicy): void {
   for (const unit of policy.units) {
     const now = draft.state.upsNow[unit.name]
@@ -201,7 +204,7 @@ export function watchUnits(draft: Draft, policy: UpsPolicy): void {
 
 function watchReplies(draft: Draft, unit: UnitPolicy, now: UnitNow): Trouble[] {
   const { silentSince, told: reported, reading } = now
-  // One that is off has a word of its own.
+  // A UPS that reports `OFF` has its own event.
   if (silentSince === undefined || saysOff(now)) {
     if (reported.includes('silent')) draft.report('ups-heard', `UPS ${unit.name} is responding again.`)
     return []

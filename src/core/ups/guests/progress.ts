@@ -5,12 +5,12 @@ import type { PowerSite, SiteGuest } from '../../state/features/ups-site.ts'
 import type { State } from '../../state/types.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 
-/** Its key in the guests of a power failure, such as `main/qemu/100`. */
+/** Returns a guest's key in the record of a power failure, such as `main/qemu/100`. */
 export function guestKey({ cluster, guest }: Pick<GuestProgress, 'cluster' | 'guest'>): string {
   return `${cluster}/${guest}`
 }
 
-/** A cluster without quorum does not say what runs, so its report keeps what ran before. */
+/** Adds the previously running guests to a report, because a cluster without quorum does not say which are running. */
 export function withLastRunning(site: PowerSite, { powerSites }: State): PowerSite {
   const before = powerSites[site.cluster]
   if (site.trusted || before === undefined) return site
@@ -23,7 +23,7 @@ export function runningOn(state: State, host: string): readonly RunningGuest[] {
   return runningIn(state.powerSites).get(host) ?? []
 }
 
-/** By the host that carries them. */
+/** Indexes the running guests by host. */
 const runningIn = derived((sites: State['powerSites']): ReadonlyMap<string, readonly RunningGuest[]> => {
   const found = new Map<string, RunningGuest[]>()
   for (const { cluster, nodes, guests } of Object.values(sites)) {
@@ -41,8 +41,8 @@ const runningIn = derived((sites: State['powerSites']): ReadonlyMap<string, read
 })
 
 /**
- * Guests in the groups in which they are shut down, first group first: as Proxmox does, those without an order go
- * first, then the highest order. Started they are the other way round.
+ * Groups guests in shutdown order. As in Proxmox, guests without an order go first, then the highest order. They start
+ * in reverse order.
  */
 export function guestOrders<G extends { readonly order?: number }>(guests: readonly G[]): readonly (readonly G[])[] {
   const groups = new Map<number, G[]>()
@@ -56,8 +56,8 @@ export function guestOrders<G extends { readonly order?: number }>(guests: reado
 }
 
 /**
- * A guest that cannot be shut down, or started, now: it is locked, or its task has failed at once. It is asked again, but
- * nobody waits for it: neither is battery spent on a backup, nor does what is healthy stay down for it. Reported once.
+ * Reports, once, that a guest cannot be shut down or started now, because it is locked or its task failed. It is
+ * retried without blocking the others, so that no battery is spent on a backup and healthy guests do not stay down.
  */
 export function noteHeldUp(edit: OutageEdit, key: string, why: string): void {
   const guest = edit.outage.guests[key]
@@ -73,7 +73,10 @@ export function noteHeldUp(edit: OutageEdit, key: string, why: string): void {
   )
 }
 
-/** Why a locked guest is left alone; Proxmox refuses at once, whatever is forced (`check_lock`, PVE/AbstractConfig.pm). */
+/**
+ * Returns a message if the guest is locked. Proxmox then refuses even a forced action (`check_lock`,
+ * PVE/AbstractConfig.pm).
+ */
 export function lockSentence({ lock, locked }: SiteGuest): string | undefined {
   return locked ? `it is locked${lock === undefined ? '' : ` (${lock})`}` : undefined
 }

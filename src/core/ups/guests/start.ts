@@ -8,13 +8,13 @@ import type { OutageEdit } from '../outage-edit.ts'
 import { guestKey, guestOrders, lockSentence, noteHeldUp } from './progress.ts'
 
 const START_LIMIT_MS = 2 * 60_000
-/** What Proxmox starts by itself at boot, or HA once it is armed, is given this long to do so. */
+/** The time that Proxmox (at boot) or HA (once armed) gets to start a guest before the watchdog does. */
 const BY_ITSELF_MS = 3 * 60_000
 const PATIENCE_MS = 30 * 60_000
 
 /**
- * Whether every guest that ran before runs again, or was given up and reported. Missed ones are started, in their
- * order.
+ * Starts the guests that ran before the power failure, in order. Returns true once each is running or has been given
+ * up.
  */
 export function startGuests(edit: OutageEdit): boolean {
   const groups = [...guestOrders(Object.values(edit.outage.guests))].reverse()
@@ -34,7 +34,7 @@ export function startGuests(edit: OutageEdit): boolean {
   return areAllDone
 }
 
-/** Whether the `up=` of everything in the group has passed since it runs. */
+/** Reports whether the `up=` delay of every guest in the group has passed. */
 function hasSettled(edit: OutageEdit, group: readonly GuestProgress[]): boolean {
   return group.every((guest) => {
     const { startedAt, upMs } = edit.outage.guests[guestKey(guest)] ?? guest
@@ -45,12 +45,12 @@ function hasSettled(edit: OutageEdit, group: readonly GuestProgress[]): boolean 
 function stepGuest(edit: OutageEdit, key: string, isItsTurn: boolean): void {
   const guest = edit.outage.guests[key]
   if (guest === undefined || guest.step === 'running' || guest.step === 'given-up') return
-  // An order to stop that is still out may land yet.
+  // A stop command that is still in flight may yet take effect.
   if (guest.step === 'stopping' && isInFlight(edit.draft, guest.ask)) return
   const site = edit.site(guest.cluster)
   const seen = site && guestsIn(site.guests).get(guest.guest)
   const since = upSince(edit, guest)
-  // What was read before its node came up says nothing about now.
+  // Data from before the guest's node came up is stale.
   const isFresh = site?.trusted === true && since !== undefined && elapsedMs(since, site.at) > 0
   if (isFresh && seen?.running === true) return edit.setGuest(key, { ...guest, step: 'running', startedAt: edit.now })
   if (since === undefined) return
@@ -65,8 +65,8 @@ function stepGuest(edit: OutageEdit, key: string, isItsTurn: boolean): void {
 }
 
 /**
- * One that was hibernated starts all the same, and HA starts without looking at locks. A lock that was left by a backup
- * which ended with its node stays for ever, and only root may take it off.
+ * Returns a message if a lock prevents the start. Hibernated guests and HA guests start despite a lock. A lock from a
+ * backup that was interrupted by the shutdown stays until root removes it.
  */
 function startLock({ ha, guest }: GuestProgress, seen: SiteGuest): string | undefined {
   if (ha || seen.lock === 'suspended') return undefined
@@ -77,7 +77,7 @@ function startLock({ ha, guest }: GuestProgress, seen: SiteGuest): string | unde
 
 const guestsIn = memoized((guests: readonly SiteGuest[]) => new Map(guests.map((guest) => [guest.guest, guest])))
 
-/** Since when it could run again: its node is alive, and HA is as it was. */
+/** Returns the time since which the guest could run again, because its node is up. */
 function upSince(edit: OutageEdit, { host }: GuestProgress): GuestProgress['startedAt'] {
   const part = host === undefined ? undefined : edit.outage.hosts[host]
   if (part?.step === 'on') return part.onAt ?? part.since
@@ -91,7 +91,7 @@ function startsByItself(edit: OutageEdit, guest: GuestProgress): boolean {
 
 function ask(edit: OutageEdit, key: string, guest: GuestProgress, seen: SiteGuest): void {
   if (!mayRetry(edit.draft, guest.ask)) return
-  // A start that was taken and is not seen yet needs no second one for a while.
+  // An accepted start is not repeated for a while, even if the guest is not seen running yet.
   const before = guest.step === 'starting' ? guest.ask : NO_ATTEMPT
   const work = { do: 'start-guest', cluster: guest.cluster, node: seen.node, guest: guest.guest } as const
   edit.setGuest(key, { ...guest, step: 'starting', ask: sendPlanAction(edit.draft, before, work, START_LIMIT_MS) })

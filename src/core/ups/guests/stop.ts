@@ -8,13 +8,13 @@ import type { OutageEdit } from '../outage-edit.ts'
 import { learn, learnedGuest, learnedMs, learnedNode } from '../timing/learned.ts'
 import { guestKey, guestOrders, lockSentence, noteHeldUp, runningOn } from './progress.ts'
 
-/** After its own time to go down a guest is stopped hard; so long it is waited for that. */
+/** The time allowed for a forced stop, after the guest's own shutdown timeout. */
 const HARD_STOP_MS = 30_000
 const MIN_DOWN_MS = 20_000
 
 /**
- * Before the first node of a cluster goes: what runs on those that are to follow. Later nobody may be left who knows,
- * and what ran then has to run again in the end.
+ * Records the running guests of all staged hosts before the first node of a cluster shuts down. The cluster may be
+ * unable to report them later, and they have to be restarted.
  */
 export function rememberGuests(edit: OutageEdit, name: string): void {
   for (const host of edit.hosts()) {
@@ -29,7 +29,9 @@ export function rememberGuests(edit: OutageEdit, name: string): void {
   }
 }
 
-/** Writes down what runs on a host that is to go: what is shut down now is what has to run again in the end. */
+/**
+ * Records the running guests of a host that is about to shut down, so that they can be stopped now and restarted later.
+ */
 export function collectGuests(edit: OutageEdit, host: HostProgress): void {
   leaveUnknown(edit, host)
   const isRefused = edit.cluster(host.cluster).ha === 'refused'
@@ -37,13 +39,13 @@ export function collectGuests(edit: OutageEdit, host: HostProgress): void {
     const key = guestKey({ cluster, guest: guest.guest })
     const before = edit.outage.guests[key]
     if (before !== undefined && before.step !== 'running' && before.step !== 'given-up') continue
-    // HA would start again what we stop; it stops its own when its node goes.
+    // HA would restart a guest that the plan stops. It stops its guests itself when their node shuts down.
     const step = guest.ha && isRefused ? 'left' : 'to-stop'
     edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), step })
   }
 }
 
-/** Of a node without quorum nobody knows what runs: what was remembered goes with it, by its own shutdown. */
+/** Leaves guests with an unknown state, as on a node without quorum, to the node's own shutdown. */
 function leaveUnknown(edit: OutageEdit, host: HostProgress): void {
   const site = edit.site(host.cluster)
   for (const guest of edit.guestsOn(host.host)) {
@@ -53,14 +55,14 @@ function leaveUnknown(edit: OutageEdit, host: HostProgress): void {
   }
 }
 
-/** Guests with one of the tags, wherever they run on a host that is on battery: to spare the battery. */
+/** Marks guests with one of the tags for shutdown on every host that is on battery, to save power. */
 export function shedGuests(edit: OutageEdit, tags: readonly string[]): void {
   const { state, policy, outage, now } = edit
   for (const host of edit.hosts()) {
     if (host.step !== 'running' || batteryOf(state, policy, outage, host.fed, now) === undefined) continue
     for (const { cluster, guest } of runningOn(state, host.host)) {
       const key = guestKey({ cluster, guest: guest.guest })
-      // One that HA manages is started again at once, unless HA has let go.
+      // HA guests are skipped, because an armed HA would restart them at once.
       const step = edit.outage.guests[key]?.step ?? 'running'
       if (guest.ha || step !== 'running' || !guest.tags.some((tag) => tags.includes(tag))) continue
       edit.setGuest(key, { ...freshGuest(edit, cluster, guest, host.host), shed: true })
@@ -86,7 +88,7 @@ function freshGuest(edit: OutageEdit, cluster: string, guest: SiteGuest, host: s
   }
 }
 
-/** Whether nothing of a host is left to be waited for. */
+/** Shuts down the guests of a host. Returns true once none is left to wait for. */
 export function stopGuests(edit: OutageEdit, host: HostProgress): boolean {
   if (elapsedMs(host.since, edit.now) >= guestDeadlineMs(edit, host)) {
     for (const guest of edit.guestsOn(host.host)) leave(edit, guest)
@@ -96,7 +98,7 @@ export function stopGuests(edit: OutageEdit, host: HostProgress): boolean {
   return stopGroups(edit, edit.guestsOn(host.host))
 }
 
-/** Group after group; the next begins when nothing of the one before is on its way down. Whether all are down. */
+/** Shuts guests down group by group, each after the previous one has stopped. Returns true once all are down. */
 export function stopGroups(edit: OutageEdit, guests: readonly GuestProgress[]): boolean {
   const now = (guest: GuestProgress) => edit.outage.guests[guestKey(guest)]
   for (const group of guestOrders(guests)) {
@@ -145,7 +147,10 @@ function stopOne(edit: OutageEdit, guest: GuestProgress): void {
   })
 }
 
-/** Its shutdown was refused again and again: at the end of its time it is stopped hard, once, like one that ignores it. */
+/**
+ * Reports whether to force-stop a guest whose shutdown keeps being refused. This happens once, when its timeout
+ * expires.
+ */
 function isTimeToForce(edit: OutageEdit, { heldUp, stopAskedAt, downMs, ask }: GuestProgress): boolean {
   if (heldUp !== 'stop' || stopAskedAt === undefined || ask.errand !== undefined) return false
   const endsAt = later(stopAskedAt, downMs)
@@ -157,7 +162,7 @@ function seenNow(edit: OutageEdit, { cluster, guest }: GuestProgress): SiteGuest
   return site?.trusted === true ? site.guests.find((each) => each.guest === guest) : undefined
 }
 
-/** It was being migrated when its node was to go: it goes with the node that it is on now, or stays. */
+/** Tracks a guest that migrated during the shutdown. It now follows the stage of its new node. */
 function followMove(edit: OutageEdit, guest: GuestProgress, { node }: SiteGuest): void {
   const host = edit.site(guest.cluster)?.nodes.find((each) => each.node === node)?.host
   const step = guest.shed ? 'to-stop' : 'running'
@@ -165,7 +170,7 @@ function followMove(edit: OutageEdit, guest: GuestProgress, { node }: SiteGuest)
   edit.setGuest(guestKey(guest), { ...guest, ...fresh, node, host, step })
 }
 
-/** As was read after it was asked: an answer that was lost on its way is seen so all the same. */
+/** Reports whether the guest was seen stopped after the request, which also covers a lost response. */
 function hasStopped(edit: OutageEdit, { cluster, guest, ask, stopAskedAt }: GuestProgress): boolean {
   const site = edit.site(cluster)
   const from = ask.askedAt ?? stopAskedAt
@@ -177,14 +182,17 @@ function hasStopped(edit: OutageEdit, { cluster, guest, ask, stopAskedAt }: Gues
 export function noteStopped(edit: OutageEdit, guest: GuestProgress): void {
   edit.setGuest(guestKey(guest), { ...guest, ask: NO_ATTEMPT, step: 'stopped', stoppedAt: edit.now })
   const { stopAskedAt, ask } = guest
-  // Only what was stopped at the first attempt shows how long it takes.
+  // Only a shutdown that succeeded at the first attempt is a valid measurement.
   if (stopAskedAt !== undefined && ask.attempts === 1) {
     learn(edit.draft, learnedGuest(guest.cluster, guest.guest), elapsedMs(stopAskedAt, edit.now))
   }
   edit.report('power-guest-stopped', `${guest.name} (${guest.guest}) on ${guest.node} is shut down.`)
 }
 
-/** In a hurry nobody gets more than what the battery has left beside the shutdown of the node. */
+/**
+ * Returns a guest's shutdown timeout. In an urgent shutdown, it is limited to the runtime that the node's own shutdown
+ * leaves over.
+ */
 function timeoutOf(edit: OutageEdit, { downMs, host }: GuestProgress): number {
   const part = host === undefined ? undefined : edit.outage.hosts[host]
   if (part === undefined || !isInHurry(edit, part)) return downMs
@@ -202,7 +210,7 @@ function isInHurry({ state, policy, outage, now }: OutageEdit, { fed }: HostProg
   return hurryOf(state, policy, outage, fed, now) !== undefined
 }
 
-/** What the battery has for guests, or no limit where it does not say. */
+/** Returns the battery runtime available for guests, which is unlimited if the UPS reports none. */
 function spareMs(edit: OutageEdit, host: HostProgress): number {
   const { state, policy, outage, now } = edit
   const runtimeMs = batteryOf(state, policy, outage, host.fed, now)?.runtimeMs

@@ -8,16 +8,19 @@ const LIMIT_MS = 30_000
 const TRIES = 3
 
 /**
- * `noout` alone, once the guests of a node are down: its OSDs are not to be filled up elsewhere while it is away
- * (pve-docs, pveceph.adoc, "Shutdown Proxmox VE + Ceph HCI Cluster"). Other flags stop more than that: `pause` all reads
- * and writes of the cluster, also of guests that still run. One that somebody else has set is left alone.
+ * Only `noout` is set, once a node's guests are down, so that Ceph does not rebalance while its OSDs are offline
+ * (pve-docs, pveceph.adoc, "Shutdown Proxmox VE + Ceph HCI Cluster"). Other flags do more harm: `pause` stops all I/O,
+ * even of running guests. A flag that was set by hand is left alone.
  */
 const FLAG: CephFlag = 'noout'
 
-/** What earlier versions set before a node went, in the order in which they are taken off: `pause` stops all I/O. */
+/**
+ * The flags that earlier versions set, in the order in which they are cleared. `pause` is first because it stops all
+ * I/O.
+ */
 export const OLD_CEPH_FLAGS = ['pause', 'nodown', 'nobackfill', 'norebalance', 'norecover', 'noout'] as const
 
-/** The flag is set before the first Ceph node goes. It never keeps a node from going down. */
+/** Sets the flag before the first Ceph node shuts down. A failure never prevents the shutdown. */
 export function setCephFlag(edit: OutageEdit, name: string): 'wait' | 'go' {
   const cluster = edit.cluster(name)
   const { ceph, cephAsk } = cluster
@@ -32,7 +35,7 @@ export function setCephFlag(edit: OutageEdit, name: string): 'wait' | 'go' {
   return 'wait'
 }
 
-/** What is ours to take off. An earlier version set six of them, and did not write down which. */
+/** Returns the flags that the plan has to clear. An earlier version set six flags without recording them. */
 export function flagsOf({ ceph, cephFlags }: ClusterProgress): readonly CephFlag[] {
   return cephFlags ?? (ceph === 'clear' ? [] : OLD_CEPH_FLAGS)
 }
@@ -41,7 +44,10 @@ function oldFlagsOf(cluster: ClusterProgress): readonly CephFlag[] {
   return flagsOf(cluster).filter((flag) => flag !== FLAG)
 }
 
-/** A newer version that takes over in the middle of a power failure gives guests that still run their storage back. */
+/**
+ * Clears an earlier version's extra flags after an upgrade during a power failure, so that running guests regain their
+ * storage.
+ */
 export function releaseOldFlags(edit: OutageEdit): void {
   for (const cluster of Object.values(edit.outage.clusters)) {
     const { cluster: name, ceph, cephAsk } = cluster
@@ -52,7 +58,7 @@ export function releaseOldFlags(edit: OutageEdit): void {
   }
 }
 
-/** What was asked of Ceph last is done. */
+/** Records that the last Ceph action has succeeded. */
 export function noteCephFlags(edit: OutageEdit, name: string): void {
   const cluster = edit.cluster(name)
   const done = { cephAsk: NO_ATTEMPT }
@@ -62,8 +68,8 @@ export function noteCephFlags(edit: OutageEdit, name: string): void {
 }
 
 /**
- * Reports whether no flag of the plan is left. While `isPatient`, `noout` stays until Ceph is healthy, so that OSDs which
- * are still starting are not marked out.
+ * Clears the plan's flags, and reports whether none is left. While `isPatient`, `noout` stays until Ceph is healthy, so
+ * that OSDs that are still starting are not marked out.
  */
 export function clearCephFlags(edit: OutageEdit, name: string, isPatient: boolean): boolean {
   const cluster = edit.cluster(name)

@@ -14,14 +14,15 @@ import { HA_NEED_MS } from '../timing/budget.ts'
 const HA_LIMIT_MS = 60_000
 
 /**
- * How HA stands to the plan. `quiet`: no node fences itself. `holding`: HA has let go of its services, but LRMs hold
- * their watchdogs for ten minutes more; and `refused`: it stays as it is. In both a loss of quorum resets what is left.
+ * The state of HA for the plan. With `quiet`, no node fences itself. With `holding`, HA ignores its services, but the
+ * LRMs hold their watchdogs for ten more minutes. With `refused`, HA stays armed. In the last two states, losing quorum
+ * resets the remaining nodes.
  */
 export type HaStand = 'wait' | 'quiet' | 'holding' | 'refused'
 
 /**
- * Before the first node of a cluster goes, HA lets go: the loss of quorum would otherwise make the rest fence itself, and
- * HA would carry guests to nodes that are about to go.
+ * Disarms HA before the first node of a cluster shuts down. Otherwise the remaining nodes would fence themselves on
+ * losing quorum, and HA would move guests to nodes that are about to shut down.
  */
 export function quietHa(edit: OutageEdit, name: string): HaStand {
   const site = edit.site(name)
@@ -32,7 +33,7 @@ export function quietHa(edit: OutageEdit, name: string): HaStand {
   if (cluster.ha === 'free' || cluster.ha === 'quiet') return 'quiet'
   if (cluster.ha === 'refused') return 'refused'
   if (cluster.haSince === undefined || cluster.ha === 'rearmed' || cluster.ha === 'arming') {
-    // An order to arm that is still out would land after ours.
+    // An arm command that is still in flight could take effect after the disarm command.
     if (isInFlight(edit.draft, cluster.haAsk)) return 'wait'
     edit.setCluster(name, { ha: 'armed', haSince: edit.now, haAsk: NO_ATTEMPT, haFollowedAt: undefined })
     return quietHa(edit, name)
@@ -42,7 +43,7 @@ export function quietHa(edit: OutageEdit, name: string): HaStand {
     if (!isAsked && cluster.haWay === undefined) return free(edit, name)
     return isLate(edit, cluster.haSince) ? refuse(edit, name, 'the HA status was never read') : waitFor(edit, cluster)
   }
-  // What we have armed again ourselves may not be seen yet: it is made quiet once more.
+  // If the plan has rearmed HA itself, that may not be visible yet, so HA is disarmed again.
   if (cluster.ha === 'armed' && site.ha.quiet && cluster.haWay === undefined) return free(edit, name)
   if (cluster.ha === 'quieting' && site.ha.quiet && isSince(cluster.haAsk, site)) return noteQuiet(edit, name)
   if (cluster.haFollowedAt !== undefined) return awaitLrms(edit, cluster, cluster.haFollowedAt)
@@ -52,13 +53,19 @@ export function quietHa(edit: OutageEdit, name: string): HaStand {
   return askQuiet(edit, cluster, site)
 }
 
-/** It was believed too early, as by an earlier version, or somebody has armed it since. */
+/**
+ * Reports whether HA is active although the plan recorded it as disarmed: it was recorded too early, or HA was armed
+ * since.
+ */
 function isHeldAfterAll({ ha, haSince }: ClusterProgress, site: PowerSite | undefined): boolean {
   if (ha !== 'free' && ha !== 'quiet') return false
   return site?.trusted === true && !site.ha.quiet && haSince !== undefined && elapsedMs(haSince, site.at) > 0
 }
 
-/** In a hurry the battery is not spent on waiting: what goes together needs nothing of HA. */
+/**
+ * Reports whether the wait for HA is over. An urgent shutdown waits less, because nodes that shut down together do not
+ * need HA disarmed.
+ */
 function isLate(edit: OutageEdit, since: At): boolean {
   const { state, policy, outage, now } = edit
   const isInHurry = edit.hosts().some(({ fed }) => hurryOf(state, policy, outage, fed, now) !== undefined)
@@ -66,12 +73,15 @@ function isLate(edit: OutageEdit, since: At): boolean {
   return elapsedMs(since, now) >= limitMs
 }
 
-/** What was read after it was asked: an answer that was lost on its way is seen so all the same. */
+/** Reports whether the cluster was read after the request, which also covers a lost response. */
 function isSince({ askedAt }: Attempt, { at, trusted }: PowerSite): boolean {
   return trusted && (askedAt === undefined || elapsedMs(askedAt, at) > 0)
 }
 
-/** Nothing hastens an LRM; one that does not go idle has something left that nobody knows of. */
+/**
+ * Waits for the LRMs to become idle, which cannot be sped up. One that misses the deadline must still have work of an
+ * unknown kind.
+ */
 function awaitLrms(edit: OutageEdit, { cluster }: ClusterProgress, followedAt: At): HaStand {
   const leftMs = LRM_IDLE_MS + edit.policy.haDeadlineMs - elapsedMs(followedAt, edit.now)
   if (leftMs <= 0) return refuse(edit, cluster, `${holdersOf(edit, cluster)} longer than expected`)
@@ -91,7 +101,7 @@ function askQuiet(edit: OutageEdit, cluster: ClusterProgress, site: PowerSite): 
   if (ha.way === 'none') return refuse(edit, name, ha.why ?? 'there is no way to do it')
   const isBusy = ha.busy !== undefined && cluster.ha === 'armed'
   if (isBusy || !mayRetry(edit.draft, cluster.haAsk)) return waitFor(edit, cluster)
-  // What HA manages is kept before it is changed: it is what has to be there again in the end.
+  // The HA resources are recorded before they are changed, so that they can be restored.
   const services = cluster.haWay === undefined ? ha.services : cluster.haServices
   // Services that were set to `ignored` must be restored the same way, even if a freeze has ended since.
   const way = cluster.haWay === 'ignore' ? 'ignore' : ha.way
@@ -127,7 +137,7 @@ function refuse(edit: OutageEdit, name: string, why: string): 'refused' {
   return 'refused'
 }
 
-/** Its services are out of HA's hands, which is all that an HA before pve-ha-manager 5.1.3 can be asked for. */
+/** Records that HA now ignores its services, which is all that HA before pve-ha-manager 5.1.3 supports. */
 export function noteFollowed(edit: OutageEdit, name: string): void {
   edit.setCluster(name, { ha: 'quieting', haFollowedAt: edit.now, haAsk: { ...NO_ATTEMPT, askedAt: edit.now } })
   if (edit.site(name)?.ha.disarmed === true) return
@@ -143,7 +153,7 @@ export function noteQuiet(edit: OutageEdit, name: string): 'quiet' {
   return 'quiet'
 }
 
-/** The plan has disarmed HA, and has not seen it armed again yet. */
+/** Reports whether the plan has disarmed HA and has not yet seen it armed again. */
 export function isOursToArm({ ha, haWay }: ClusterProgress): boolean {
   return haWay !== undefined && ha !== 'rearmed' && ha !== 'free'
 }
@@ -151,7 +161,7 @@ export function isOursToArm({ ha, haWay }: ClusterProgress): boolean {
 /** Undoes what the plan did to HA, and reports whether nothing of that is left to do. It needs a view with quorum. */
 export function armHa(edit: OutageEdit, name: string): boolean {
   const cluster = edit.cluster(name)
-  // What was asked for once may have been done after all, whatever came of it.
+  // Any disarm attempt may have taken effect, regardless of its result.
   if (!isOursToArm(cluster) || cluster.haWay === undefined) return true
   const site = edit.site(name)
   if (site?.trusted !== true) return false
@@ -186,7 +196,10 @@ function isStartingPastFreeze(
   )
 }
 
-/** By what was asked of it, not by its watchdogs: an LRM that has not let go yet holds one whatever HA manages. */
+/**
+ * Reports whether HA's settings are restored. The watchdogs are no indication, because an LRM may hold one regardless
+ * of what HA manages.
+ */
 function isAsBefore({ haWay, haServices }: ClusterProgress, { ha }: PowerSite): boolean {
   if (haWay === 'disarm') return ha.disarmed !== true
   return haServices.every(({ sid }) => ha.services.some((each) => each.sid === sid))

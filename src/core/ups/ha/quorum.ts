@@ -2,7 +2,7 @@ import type { HostProgress } from '../../state/features/ups.ts'
 import type { PowerSite } from '../../state/features/ups-site.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 
-/** Whether the rest of a cluster has no quorum without these hosts. Unknown numbers count as a cost. */
+/** Reports whether the cluster would lose quorum without these hosts. Unknown vote counts are treated as a loss. */
 export function costsQuorum(edit: OutageEdit, cluster: string, going: readonly HostProgress[]): boolean {
   const site = edit.site(cluster)
   if (site === undefined) return false
@@ -13,7 +13,7 @@ export function costsQuorum(edit: OutageEdit, cluster: string, going: readonly H
   return after === undefined || after.left < after.needed
 }
 
-/** Votes that are left without these nodes. A node that is away has none to lose; a QDevice keeps its own. */
+/** Returns the votes left without these nodes. Offline nodes have no votes to lose, and a QDevice keeps its votes. */
 export function votesWithout(
   { quorum, nodes }: PowerSite,
   going: readonly string[],

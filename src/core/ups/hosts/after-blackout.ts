@@ -10,24 +10,30 @@ import { bootOf } from './signs-of-life.ts'
 const BOOTED_TOGETHER_MS = 5 * 60_000
 
 /**
- * Whether a shutdown that was decided earlier still applies to a host, which may have lost its power in between.
- * `booted`: it has booted since, and is not on battery. `unsure`: its uptime or the status of its UPS has yet to show.
+ * Whether an earlier decision to shut a host down still applies, given that it may have lost power since. `booted`
+ * means that it has rebooted and is not on battery. `unsure` means that its uptime or UPS status is not known yet.
  */
 export type Standing = 'applies' | 'booted' | 'unsure'
 
-/** `decidedAt` is when the shutdown was decided, usually the beginning of the host's stage. */
+/**
+ * Checks whether a shutdown still applies. `decidedAt` is the time of the decision, usually the start of the host's
+ * stage.
+ */
 export function standingOf(edit: OutageEdit, host: HostProgress, decidedAt: At): Standing {
   const { state, policy, outage, now } = edit
   if (isToGo(state, policy, outage, host.fed, now)) return isBatteryInDoubt(edit, host) ? 'unsure' : 'applies'
   const boot = bootOf(state, host.host)
-  // Without any uptime, only a process that has watched the host all along knows that it never went down.
+  // Without an uptime, only a process that has monitored the host since the decision knows that it never went down.
   if (boot === undefined) return isAfter(roundOf(state).startedAt, decidedAt) ? 'unsure' : 'applies'
   if (isAfter(boot.at, decidedAt)) return 'booted'
   // A host that lost its power cannot answer before mains is back, so an older uptime proves nothing.
   return unitsOf(edit, host).every(({ since }) => elapsedMs(since, boot.readAt) >= 0) ? 'applies' : 'unsure'
 }
 
-/** Whether the wait for an uptime is over. It counts from the return of mains, or from our own start if that is later. */
+/**
+ * Reports whether the wait for an uptime is over. It counts from the return of mains or the start of this process,
+ * whichever is later.
+ */
 export function hasWaitedForUptime(edit: OutageEdit, host: HostProgress): boolean {
   const changes = unitsOf(edit, host).flatMap(({ since }) => (since.bootId === edit.now.bootId ? [since] : []))
   return [roundOf(edit.state).startedAt, ...changes].every((at) =>
@@ -36,8 +42,8 @@ export function hasWaitedForUptime(edit: OutageEdit, host: HostProgress): boolea
 }
 
 /**
- * Whether the UPS is not responding, and the host has stopped responding since its uptime was read. An order that is
- * repeated into that gap would reach the host just as it comes up.
+ * Reports whether the UPS is not responding and the host has stopped responding since its uptime was read. A repeated
+ * shutdown command could then reach the host just as it comes up.
  */
 export function mayBeBooting(edit: OutageEdit, host: HostProgress): boolean {
   const readAt = bootOf(edit.state, host.host)?.readAt
@@ -46,7 +52,7 @@ export function mayBeBooting(edit: OutageEdit, host: HostProgress): boolean {
   return edit.state.hostsNow[host.host]?.verdict === 'down' || (lostAt !== undefined && isAfter(lostAt, readAt))
 }
 
-/** Whether a UPS of the host is reporting right now that it is on battery, or that everything must shut down. */
+/** Reports whether a UPS of the host is currently reporting that it is on battery or in forced shutdown. */
 export function isBatteryReported(edit: OutageEdit, host: HostProgress): boolean {
   return unitsOf(edit, host).some((row) => {
     const unit = unitOf(edit.policy, row.unit)
@@ -55,7 +61,7 @@ export function isBatteryReported(edit: OutageEdit, host: HostProgress): boolean
   })
 }
 
-/** When a UPS of the host last reported that it was on battery. Undefined if one is still reporting that, or none has. */
+/** Returns when a UPS of the host last reported being on battery, or undefined if one still does or none has. */
 export function staleBatteryAt(edit: OutageEdit, host: HostProgress): At | undefined {
   if (isBatteryReported(edit, host)) return undefined
   return unitsOf(edit, host)
@@ -75,8 +81,8 @@ export function isBatteryInDoubt(edit: OutageEdit, host: HostProgress): boolean 
 }
 
 /**
- * Whether `at`, an instant of this boot, lies after `stored`. A machine without a clock battery wakes up in the past, so
- * what happened around or after our own boot counts as later than anything from an earlier boot.
+ * Reports whether `at`, an instant of this boot, is after `stored`. A machine without a clock battery boots with a past
+ * date, so anything around or after this boot counts as later than anything from an earlier boot.
  */
 function isAfter(at: At, stored: At): boolean {
   return elapsedMs(stored, at) > 0 || (stored.bootId !== at.bootId && at.monoMs > -BOOTED_TOGETHER_MS)

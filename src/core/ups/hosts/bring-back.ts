@@ -15,28 +15,28 @@ import { drawsNothing, isVerifiedOff, livedSince, look } from './signs-of-life.t
 import { cycleOf, keptPower, powerSentAt, untilCarriedMs, untilTurnMs } from './switching-on.ts'
 
 const WAKE_LIMIT_MS = 20_000
-/** A magic packet that was not heard is sent again. */
+/** The interval at which a Wake-on-LAN packet is resent. */
 const WAKE_AGAIN_MS = 60_000
 const WAKE_TRIES = 5
 
-/** What still only stands by after a packet or two has not heard them. */
+/** A host that still draws only standby power after this time has not received the packets. */
 const UNHEARD_MS = 2 * 60_000
 const LOOK_AGAIN_MS = 5_000
 const NOTED_EVERY_MS = 15_000
 const CYCLE_AGAIN_MS = 30_000
 const MAX_PAUSE_MS = 30 * 60_000
-/** Life this long after the return began is no last packet of a host on its way down. */
+/** A reply this long after a host went off cannot be a delayed packet from its shutdown. */
 const ALIVE_MS = 5_000
 
 /**
- * Hosts come back by rank, the last that went down first. The next rank waits for the one before, with patience; those of
- * one rank boot side by side, as many as their UPS carries.
+ * Starts the hosts in reverse order of their stages. Each stage waits for the previous one, up to a deadline. Hosts of
+ * one stage boot in parallel, as far as their UPS allows.
  */
 export function bringBack(edit: OutageEdit): void {
   const ranks = [...new Set(edit.hosts().map(({ stage }) => stage))].sort((a, b) => b - a)
   for (const rank of ranks) {
     const own = edit.hosts().filter(({ stage }) => stage === rank)
-    // What was tried before may only boot slowly: it takes the turn of nobody who has had none.
+    // Hosts with fewer attempts go first, because one that was already tried may just be booting slowly.
     own.sort((a, b) => a.ask.attempts - b.ask.attempts)
     for (const { host } of own) stepHost(edit, host)
     const waited = edit.hosts().filter((host) => host.stage === rank && (host.step === 'starting' || isSettled(host)))
@@ -44,7 +44,10 @@ export function bringBack(edit: OutageEdit): void {
   }
 }
 
-/** Nobody waits for it any more: every way to start it has had its time, or it has kept the others for too long. */
+/**
+ * Reports whether to stop waiting for a host, because every start method has timed out or it has delayed the others for
+ * too long.
+ */
 export function isOutOfPatience(edit: OutageEdit, { startBegunAt, host, fed, way, rounds }: HostProgress): boolean {
   if (startBegunAt !== undefined && ((rounds ?? 0) > 0 || fed.startBy[way ?? 0] === undefined)) return true
   const from = startBegunAt ?? edit.outage.returningAt ?? edit.now
@@ -53,7 +56,7 @@ export function isOutOfPatience(edit: OutageEdit, { startBegunAt, host, fed, way
   return leftMs <= 0
 }
 
-/** How long a host may take to boot before another way is tried. */
+/** Returns how long a host may take to boot before the next start method is tried. */
 function patienceMs(edit: OutageEdit, host: string): number {
   return Math.max(edit.policy.bootPatienceMs, 2 * (learnedMs(edit.state, learnedBoot(host)) ?? 0))
 }
@@ -67,7 +70,7 @@ function stepHost(edit: OutageEdit, name: string): void {
 }
 
 function begin(edit: OutageEdit, host: HostProgress): void {
-  // Its firmware, or somebody, was faster: nothing is waited for.
+  // The firmware or a person has already started the host.
   if (host.step !== 'on' && isAlive(edit, host)) return noteOn(edit, host)
   if (!mayStart(edit, host.fed)) return
   edit.setHost(host.host, {
@@ -84,12 +87,15 @@ function begin(edit: OutageEdit, host: HostProgress): void {
   if (begun !== undefined) start(edit, begun)
 }
 
-/** Nothing is switched on that a second failure would take down at once. */
+/**
+ * Reports whether a host's UPSes are ready for it to start, so that a second power failure would not take it down at
+ * once.
+ */
 export function mayStart({ state, policy, now }: OutageEdit, { units, onBatteryWhen }: FedHost): boolean {
   const isGood = (name: string): boolean => {
     const unit = unitOf(policy, name)
     if (unit === undefined) return true
-    // Of a UPS that is not heard nobody knows the charge; its upsd may run on what is to be started.
+    // The charge of an unreachable UPS is not checked, because its upsd may run on the host that has to be started.
     const charge = isHeard(state, unit, now) ? state.upsNow[name]?.heard?.chargePercent : undefined
     return supplyOf(state, unit, now) !== 'battery' && (charge === undefined || charge >= policy.returnChargePercent)
   }
@@ -107,7 +113,7 @@ function start(edit: OutageEdit, host: HostProgress): void {
   const limitMs = limitOf(edit, current, way)
   const leftMs = limitMs - elapsedMs(wayAt, edit.now)
   if (leftMs <= 0) {
-    // What becomes of a packet that is being sent is waited for.
+    // A Wake-on-LAN action that is in flight finishes first.
     if (!isInFlight(edit.draft, current.ask)) nextWay(edit, current)
     return
   }
@@ -123,7 +129,10 @@ function limitOf(edit: OutageEdit, current: HostProgress, way: FedHost['startBy'
   return patienceMs(edit, host)
 }
 
-/** How long the firmware is waited for: not at all where it has no reason to start, and for a boot before a blind cut. */
+/**
+ * Returns how long to wait for the firmware to start a host. It is 0 if the host never lost power, and a full boot time
+ * if the next method would cut power without a meter reading.
+ */
 function firmwareMs(edit: OutageEdit, host: HostProgress): number {
   if (keptPower(edit, host)) return 0
   const { firmwareWaitMs, bootPatienceMs } = edit.policy
@@ -135,8 +144,8 @@ function firmwareMs(edit: OutageEdit, host: HostProgress): number {
 }
 
 /**
- * What was verified off and answers is up again. One that was not off may only be slow to go down: it is on if it
- * answers long after its time to go was over.
+ * Reports whether a host is up again. One that was never verified off may just be shutting down slowly, so it must
+ * reply after its shutdown deadline.
  */
 function isAlive(edit: OutageEdit, host: HostProgress): boolean {
   const verdict = edit.state.hostsNow[host.host]?.verdict
@@ -162,7 +171,7 @@ function nextWay(edit: OutageEdit, host: HostProgress): void {
   edit.draft.wakeIn(0)
 }
 
-/** All ways were tried: reported, and after a pause they are tried again, for ever. */
+/** Reports that all start methods have failed, and retries them after a backoff, indefinitely. */
 function pause(edit: OutageEdit, host: HostProgress): void {
   const rounds = host.rounds ?? 0
   if (host.toldLate !== true) {
@@ -198,15 +207,19 @@ function wake(edit: OutageEdit, host: HostProgress): void {
   edit.setHost(host.host, { ask, ...(mayBoot(edit, host) ? {} : { wayAt: edit.now }) })
 }
 
-/** A packet may have started it. Where no other way is left one that stands by has a second one before it is given up. */
+/**
+ * Reports whether a packet may have started the host. If Wake-on-LAN is the last method, a host in standby gets a
+ * second packet before it is given up.
+ */
 function mayBoot({ state, now }: OutageEdit, { host, ask, fed, way }: HostProgress): boolean {
   if (ask.attempts === 0) return false
   return ask.attempts > 1 || fed.startBy[(way ?? 0) + 1] !== undefined || !drawsNothing(state, host, now)
 }
 
 /**
- * Off and on again, once it is certain that nothing runs there: what merely boots slowly is not cut. Once a turn of this
- * way, and one host at a time; a cycle that was given up before it cut anything is requested again.
+ * Power-cycles a host to start it, but only if it is certainly not running, so that a slow boot is not interrupted.
+ * This happens once per attempt and one host at a time. A cycle that was cancelled before cutting power is requested
+ * again.
  */
 function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
   const { state, now, policy } = edit
@@ -217,7 +230,7 @@ function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
   if (wasCycled || ownRequests(edit, host.host).length > 0 || !mayRetry(edit.draft, host.ask)) return
   const waitMs = Math.max(untilTurnMs(edit, host, own), untilSwitchedOnMs(edit, host))
   if (waitMs > 0) return waitForTurn(edit, host, waitMs)
-  // One that never was off hangs: it may draw what it likes.
+  // A host that is down but was never verified off is hung, so its power draw does not matter.
   const isDead = host.offAt === undefined && state.hostsNow[host.host]?.verdict === 'down'
   if (!isDead && !isVerifiedOff(state, host.host, now)) return
   makeRequest(edit.draft, {
@@ -237,19 +250,22 @@ function cycle(edit: OutageEdit, host: HostProgress, wayAt: At): void {
   })
 }
 
-/** Kept beyond the end of the cycle: the others are to be apart from it. */
+/** Records when the cycle turned the outlet on, so that other starts are staggered even after the cycle ends. */
 function notePower(edit: OutageEdit, { host, switchedOnAt }: HostProgress): void {
   const cycle = cycleOf(edit.state, host)
   const at = cycle === undefined ? undefined : powerSentAt(cycle)
   if (at !== undefined && at !== switchedOnAt) edit.setHost(host, { switchedOnAt: at })
 }
 
-/** Mains may have failed again since it was its turn to start. */
+/** Returns the time until the host may be switched on. The UPS is rechecked, because mains may have failed again. */
 function untilSwitchedOnMs(edit: OutageEdit, host: HostProgress): number {
   return mayStart(edit, host.fed) ? untilCarriedMs(edit, host) : LOOK_AGAIN_MS
 }
 
-/** Its time to boot has not begun. Of many that wait not each is written down at every moment. */
+/**
+ * Restarts a host's boot timeout while it waits for its turn. The write is rate-limited, because many hosts may be
+ * waiting.
+ */
 function waitForTurn(edit: OutageEdit, { host, wayAt }: HostProgress, waitMs: number): void {
   const isNoted = wayAt !== undefined && elapsedMs(wayAt, edit.now) < NOTED_EVERY_MS
   if (!isNoted) edit.setHost(host, { wayAt: edit.now })

@@ -7,7 +7,7 @@ import type { OutageEdit } from '../outage-edit.ts'
 
 const BLOCKS: readonly Purpose[] = ['recovery', 'update', 'maintenance']
 
-/** While the plan has to do with a host, recovery, updates and maintenance stand back from it, with this reason. */
+/** Renews the leases that keep recovery, updates and maintenance from acting on the hosts that the plan controls. */
 export function renewLeases(edit: OutageEdit): void {
   const { draft, outage } = edit
   if (outage.dryRun || outage.phase === 'over') return

@@ -19,12 +19,12 @@ import { isVerifiedOff, lastLifeAt, livedSince, look } from './signs-of-life.ts'
 
 const SHUTDOWN_LIMIT_MS = 30_000
 const SITE_WAIT_MS = 45_000
-/** After so many tries by one way the next is tried. */
+/** The number of attempts with one shutdown method before the next is tried. */
 const TRIES_BY_WAY = 2
-/** Life so long after a host was verified off is no late packet. */
+/** A reply this long after a host was verified off cannot be a delayed packet. */
 const ALIVE_AGAIN_MS = 10_000
 
-/** The next step of one host on its way down. */
+/** Advances the shutdown of one host by one step. */
 export function shutHostDown(edit: OutageEdit, name: string): void {
   const host = edit.outage.hosts[name]
   switch (host?.step) {
@@ -41,7 +41,7 @@ export function shutHostDown(edit: OutageEdit, name: string): void {
   }
 }
 
-/** Mains may be back before the stage is committed: then nothing more of it is begun. */
+/** Reports whether the shutdown may continue. It stops if mains returns before the stage is committed. */
 function mayGoOn(edit: OutageEdit, host: HostProgress): boolean {
   return edit.outage.stages[host.stage]?.committedAt !== undefined || isCarried(edit, host)
 }
@@ -52,24 +52,28 @@ function turnBack(edit: OutageEdit, host: HostProgress): void {
 
 function standing(edit: OutageEdit, host: HostProgress): Standing {
   const { begunAt, batteryHeardAt } = edit.outage.stages[host.stage] ?? {}
-  // The host may have been booting already when its stage began. One that has accepted the order is going down anyway.
+  // The host may already have been booting when its stage began. One that has accepted the command is shutting down
+  // anyway.
   const decidedAt = host.ask.taken === true ? begunAt : (batteryHeardAt ?? begunAt)
   return standingOf(edit, host, decidedAt ?? host.since)
 }
 
-/** The battery may have died in the middle of the stage. A host goes on down only once that is ruled out for it. */
+/**
+ * Reports whether to suspend a host's shutdown, because the battery may have run out during the stage and the host may
+ * have rebooted.
+ */
 function isHeldByBlackout(edit: OutageEdit, host: HostProgress): boolean {
   const stands = standing(edit, host)
   if (stands === 'applies') return false
   if (stands === 'booted') noteBooted(edit, host)
   else if (isVerifiedOff(edit.state, host.host, edit.now)) noteOff(edit, host)
-  // A UPS that is not responding is not waited for: that would hold up the later stages.
+  // The plan does not wait for an unresponsive UPS, because that would delay the later stages.
   else if (isCarried(edit, host) || hasWaitedForUptime(edit, host)) turnBack(edit, host)
   else look(edit, host.host)
   return true
 }
 
-/** The return still starts those of its guests that were to be stopped and have not started with it. */
+/** Leaves a rebooted host running. Its guests that did not start with it are still started when mains is stable. */
 function noteBooted(edit: OutageEdit, host: HostProgress): void {
   edit.setHost(host.host, { step: 'running', since: edit.now, onAt: edit.now, ready: undefined, ask: NO_ATTEMPT })
   const sentence = `${host.host} has booted since its stage began and is no longer on battery, so it is left running.`
@@ -95,12 +99,13 @@ function prepare(edit: OutageEdit, host: HostProgress): void {
 }
 
 /**
- * After a start what runs where, and whether HA has let go, is known a moment later: without it nobody would know what to
- * start again, and what is left might fence itself.
+ * Reports whether to wait for the first cluster report after a start. Without it, the plan would not know which guests
+ * to restart, and the remaining nodes might fence themselves.
  */
 function isSiteAwaited(edit: OutageEdit, host: HostProgress): boolean {
   const { cluster, since } = host
-  // Which clusters are configured is known a moment after the start, too; one that was asked for something is.
+  // The list of configured clusters also arrives shortly after a start, but a cluster that was sent an HA action is
+  // certainly configured.
   const isAsked = feedsOf(edit.state).peersConfigured.includes(cluster) || edit.cluster(cluster).haWay !== undefined
   if (edit.site(cluster) !== undefined || !isAsked) return false
   const waitedMs = Math.min(elapsedMs(since, edit.now), elapsedMs(roundOf(edit.state).startedAt, edit.now))
@@ -110,8 +115,8 @@ function isSiteAwaited(edit: OutageEdit, host: HostProgress): boolean {
 }
 
 /**
- * Without these nodes the rest would lose quorum and fence itself, since HA is armed, or its LRMs have not let go yet:
- * they wait until all that is left of the cluster is due, and go together with it.
+ * Reports whether these nodes must wait, because the others would lose quorum and fence themselves while HA holds the
+ * watchdogs. They then shut down together with the rest of the cluster.
  */
 function isDeferred(edit: OutageEdit, host: HostProgress, ha: Extract<HaStand, 'holding' | 'refused'>): boolean {
   const rest = edit.hosts().filter(({ cluster, step }) => cluster === host.cluster && step !== 'off')
@@ -132,7 +137,10 @@ function isDeferred(edit: OutageEdit, host: HostProgress, ha: Extract<HaStand, '
   return true
 }
 
-/** Nodes on other power, or in no stage, are not to fence themselves because of those that go. */
+/**
+ * Reports whether any node stays up, because it has another power source or no stage. Such a node must not be made to
+ * fence itself.
+ */
 function staysAnybody(edit: OutageEdit, cluster: string): boolean {
   const going = new Set(edit.hosts().flatMap(({ stage, host }) => (stage >= 0 ? [host] : [])))
   return (
@@ -140,7 +148,7 @@ function staysAnybody(edit: OutageEdit, cluster: string): boolean {
   )
 }
 
-/** Waiting on would cost what it takes to bring the rest down in order. */
+/** Reports whether waiting longer would leave too little battery for an orderly shutdown. */
 function cannotWait({ state, policy, outage, now }: OutageEdit, host: HostProgress): boolean {
   return isOutOfBudget({ state, policy, outage, host, now }, host.stage)
 }
@@ -183,7 +191,10 @@ function withWhat(edit: OutageEdit, { host }: HostProgress): string {
   return guests.some(({ step }) => step === 'stopped') ? ': its guests are down' : ''
 }
 
-/** From the first order on the stage is finished whatever mains does; of those that go together every stage. */
+/**
+ * Commits the stage, which then completes even if mains returns. If nodes shut down together, all their stages are
+ * committed.
+ */
 function commit(edit: OutageEdit, host: HostProgress): void {
   const stages = goesTogether(edit, host) ? restOf(edit, host).map(({ stage }) => stage) : [host.stage]
   for (const stage of new Set(stages)) {
@@ -192,7 +203,10 @@ function commit(edit: OutageEdit, host: HostProgress): void {
   edit.draft.wakeIn(0)
 }
 
-/** HA, or one of its LRMs, holds on, and what would be left fences itself: then they go all at once, or none. */
+/**
+ * Reports whether the nodes must shut down all at once, because HA holds the watchdogs and the remaining nodes would
+ * fence themselves.
+ */
 function goesTogether(edit: OutageEdit, host: HostProgress): boolean {
   const { ha } = edit.cluster(host.cluster)
   if (ha === 'quiet' || ha === 'free') return false
@@ -200,14 +214,14 @@ function goesTogether(edit: OutageEdit, host: HostProgress): boolean {
   return costsQuorum(edit, host.cluster, going)
 }
 
-/** Those of its cluster that are still to go. */
+/** Returns the hosts of the same cluster that still have to shut down. */
 function restOf(edit: OutageEdit, { cluster }: HostProgress): readonly HostProgress[] {
   return edit.hosts().filter((one) => one.cluster === cluster && one.stage >= 0 && !isSettled(one))
 }
 
 /**
- * Nodes go in the order of their stages, the one that runs the watchdog last; a battery that ends sooner waits for
- * nobody.
+ * Reports whether it is a host's turn to shut down. Hosts go in stage order, with the watchdog's host last, unless the
+ * battery is about to run out.
  */
 function isTurnOf(edit: OutageEdit, host: HostProgress): boolean {
   if (goesTogether(edit, host)) {
@@ -225,7 +239,7 @@ function isOutOfTime(edit: OutageEdit, host: HostProgress): boolean {
   return runtimeMs !== undefined && runtimeMs < (learnedMs(state, learnedNode(host.host)) ?? policy.nodeDownMs)
 }
 
-/** Everybody else on this battery who is to go has gone. */
+/** Reports whether all other hosts that have to shut down have done so. */
 function isLastLeft(edit: OutageEdit, own: HostProgress): boolean {
   return edit
     .hosts()
@@ -274,7 +288,10 @@ function noteNotOff(edit: OutageEdit, host: HostProgress, from: At): void {
   )
 }
 
-/** Ordered once, and again only while the battery carries it: what has booted since is not shut down a second time. */
+/**
+ * Sends the shutdown command. An accepted command is repeated only while on battery, so that a rebooted host is not
+ * shut down again.
+ */
 function orderShutdown(edit: OutageEdit, host: HostProgress): void {
   const { ask, fed } = host
   const ways = fed.shutdownBy
@@ -295,7 +312,7 @@ function isSameBoot({ shutdownAt }: HostProgress, now: At): boolean {
   return shutdownAt === undefined || shutdownAt.bootId === now.bootId
 }
 
-/** Somebody, or its firmware, has started it while the battery still drains: it goes down once more. */
+/** Shuts a host down again if a person or its firmware has started it while it is still on battery. */
 function watchAlive(edit: OutageEdit, host: HostProgress): void {
   const { offAt } = host
   const { state, policy, outage, now } = edit
@@ -304,7 +321,7 @@ function watchAlive(edit: OutageEdit, host: HostProgress): void {
   if (!isBatteryReported(edit, host)) return
   const life = lastLifeAt(edit.state, host.host)
   if (life === undefined || elapsedMs(offAt, life) < ALIVE_AGAIN_MS) return
-  // What was only being started when mains failed again has booted on battery: it runs until its stage begins.
+  // A host that was starting when mains failed again keeps running until its stage begins.
   const isDue = host.stage < 0 || outage.stages[host.stage]?.begunAt !== undefined
   const step = isDue ? 'preparing' : 'running'
   edit.setHost(host.host, { step, since: edit.now, offAt: undefined, shutdownAt: undefined })

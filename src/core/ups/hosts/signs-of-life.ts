@@ -6,16 +6,16 @@ import type { PeersView, State } from '../../state/types.ts'
 import { type At, elapsedMs, later } from '../../time.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 
-/** Silence shorter than this after the last life proves nothing: a stack that goes down drops packets. */
+/** A host must be unresponsive for at least this long, because its network stack drops packets during shutdown. */
 const OFF_PROOF_MS = 15_000
-/** How old the silence may be that proves a host off. */
+/** The maximum age of the data that proves a host to be off. */
 const FRESH_MS = 45_000
-/** A meter that was last read while the host lived is waited for, but not for ever. */
+/** The maximum wait for a meter reading taken after the host's last reply. */
 const METER_WAIT_MS = 90_000
 
 const LOOK_EVERY_MS = 5_000
 
-/** When the host last answered anything, a probe or the question for its uptime, as far as this process knows. */
+/** Returns when the host last replied to a probe or an uptime query, as far as this process knows. */
 export function lastLifeAt(state: State, host: string): At | undefined {
   const answeredAt = state.hostsNow[host]?.lastLifeAt
   const readAt = bootOf(state, host)?.readAt
@@ -23,7 +23,7 @@ export function lastLifeAt(state: State, host: string): At | undefined {
   return elapsedMs(answeredAt, readAt) > 0 ? readAt : answeredAt
 }
 
-/** When the host booted according to its own uptime, and when that was read. */
+/** Returns when the host booted according to its own uptime, and when that was read. */
 export function bootOf(state: State, host: string): NonNullable<PeersView['boots']>[string] | undefined {
   return peersOf(state, host)?.boots?.[host]
 }
@@ -33,15 +33,16 @@ function peersOf(state: State, host: string): PeersView | undefined {
   return policy === undefined ? undefined : feedsOf(state).peers[policy.cluster]
 }
 
-/** It answered, and after `since`. */
+/** Reports whether the host has replied after `since`. */
 export function livedSince(state: State, host: string, since: At): boolean {
   const life = lastLifeAt(state, host)
   return life !== undefined && elapsedMs(since, life) > 0
 }
 
 /**
- * Off: no probe gets a reply for long enough while our own network is healthy, and nothing that knows better contradicts:
- * its meters, its cluster. Silence alone is also what a host shows that hangs, that only we cannot reach, or that reboots.
+ * Reports whether a host is certainly off: no probe has had a reply for long enough while the watchdog's network is
+ * healthy, and neither its meters nor its cluster contradict that. Missing replies alone could also mean a hang, a
+ * network problem or a reboot.
  */
 export function isVerifiedOff(state: State, host: string, now: At): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
@@ -57,7 +58,10 @@ export function isVerifiedOff(state: State, host: string, now: At): boolean {
   return isNotResponding(state, policy, probes, now) && watts !== 'draws' && watts !== 'wait'
 }
 
-/** The quorate rest still had it as a member when it should long have missed it: only the way to us is gone. */
+/**
+ * Reports whether the quorate cluster still lists the host well after its last reply, which means that only the
+ * watchdog cannot reach it.
+ */
 function isMember(state: State, host: string, now: At): boolean {
   const view = peersOf(state, host)
   if (view?.quorate !== true || !view.members.includes(host) || elapsedMs(view.at, now) > FRESH_MS) return false
@@ -65,7 +69,7 @@ function isMember(state: State, host: string, now: At): boolean {
   return life === undefined || elapsedMs(life, view.at) >= OFF_PROOF_MS
 }
 
-/** It had begun to reboot before it was asked to go down, and will be back in a boot's time. */
+/** Reports whether the host began to reboot before its shutdown command, in which case it will come back. */
 function isRebooting(state: State, host: string, now: At): boolean {
   const stop = peersOf(state, host)?.cleanStops[host]
   if (stop?.kind !== 'rebooting' || elapsedMs(stop.at, now) > (state.policy.ups?.bootPatienceMs ?? 0)) return false
@@ -73,14 +77,14 @@ function isRebooting(state: State, host: string, now: At): boolean {
   return orderedAt === undefined || elapsedMs(stop.at, orderedAt) > 0
 }
 
-/** Its meters show that it only stands by: what boots draws more. `false` also where nobody measures. */
+/** Reports whether the host's meters show only standby power. Returns false if it has no meter. */
 export function drawsNothing(state: State, host: string, now: At): boolean {
   const policy = state.policy.hosts.find(({ name }) => name === host)
   return policy !== undefined && wattsOf(state, host, metersOf(state, refsOf(policy)), now) === 'idle'
 }
 
 function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['channels'], now: At): boolean {
-  // With our own network down nobody replies.
+  // Missing replies prove nothing while the watchdog's own network is down.
   if (roundOf(state).referencesAnswer === false) return false
   const seen = state.hostsNow[policy.name]
   if (seen === undefined) return false
@@ -94,7 +98,7 @@ function isNotResponding(state: State, policy: HostPolicy, probes: HostPolicy['c
 
 type Draws = 'idle' | 'draws' | 'wait' | 'unknown'
 
-/** What its meters say since it last lived: `wait` where they have not been read since and may still be. */
+/** Classifies the host's power draw since its last reply. Returns `wait` if a newer reading is still expected. */
 function wattsOf(state: State, host: string, readings: readonly Reading[], now: At): Draws {
   const metered = readings.filter(({ watts }) => watts !== undefined)
   if (metered.length === 0 || state.policy.standbyWatts === 0) return 'unknown'
@@ -117,7 +121,7 @@ function metersOf(state: State, refs: readonly DeviceRef[]): readonly Reading[] 
   return readings
 }
 
-/** The devices of its first level: those feed it; further levels are other ways to the same power. */
+/** Returns the outlets of the host's first level. Further levels only switch the same power by other means. */
 function refsOf(policy: HostPolicy): readonly DeviceRef[] {
   const known = new Set<string>()
   return (policy.levels[0] ?? []).filter((ref) => {
@@ -128,7 +132,7 @@ function refsOf(policy: HostPolicy): readonly DeviceRef[] {
   })
 }
 
-/** Asks the host again outside the rounds: whether it is off should not take three of them. */
+/** Probes the host outside the regular rounds, so that detecting a shutdown does not take three rounds. */
 export function look(edit: OutageEdit, name: string): void {
   const host = edit.outage.hosts[name]
   if (host === undefined) return

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { HOUR, MINUTE, night } from '../../../../test/sim/power/story.ts'
 
-/** What is read of the hosts in one decision while all but the first wait to be switched on. */
+/** Counts the reads of hosts in one decision while all but the first wait to be switched on. */
 function readsAmong(count: number): number {
   const hosts = Array.from({ length: count }, (_, index) => ({ name: `pve${index + 1}`, wakes: true }))
   const site = night({ world: { hosts, batteryS: 7_200 } })
@@ -28,7 +28,7 @@ function readsAmong(count: number): number {
   return reads - before
 }
 
-it('hosts that wait for their turn do not each go through all others', () => {
-  // Of thirty hosts 29 wait, of three two.
+it('hosts that wait to be switched on do not each scan all other hosts', () => {
+  // Of thirty hosts, 29 are waiting; of three hosts, two are.
   expect(readsAmong(30) / readsAmong(3)).toBeLessThan(16)
 })

@@ -11,26 +11,30 @@ import { loadPercentOf } from '../battery/load.ts'
 import type { OutageEdit } from '../outage-edit.ts'
 
 /**
- * Between two machines that are switched on by the same UPS: supplies draw a multiple of their power for a moment, and
- * disks three times theirs while they spin up. Of a UPS that does not report its load it is a whole POST with all fans.
+ * The gap between starting two machines on one UPS. Power supplies draw an inrush current, and disks draw three times
+ * their normal power while spinning up. If the UPS does not report its load, the gap covers a whole POST with all fans
+ * running.
  */
 const APART_MS = 15_000
 const BLIND_APART_MS = 60_000
-/** What a machine draws while it boots, of what it drew before the failure. */
+/** A machine's power draw while booting, relative to its draw before the failure. */
 const BOOT_RATIO = 1.5
 const FULL_PERCENT = 85
 const LOOK_AGAIN_MS = 15_000
 const WAIT_FOR_TURN_MS = 5_000
-/** Who was switched on before and did not come leaves the next turn to those that had fewer: it may only boot slowly. */
+/**
+ * The extra delay per earlier attempt, so that hosts with fewer attempts go first. A host that was already tried may
+ * just be booting slowly.
+ */
 const YIELD_MS = 5_000
-/** A node that answers this fast has sent its packet when it was asked. */
+/** If a node responds within this time, its packet counts as sent at the time of the request. */
 const PROMPT_MS = 5_000
-/** A battery that went lower may have been empty between two looks. */
+/** A battery whose charge fell this low may have run out between two polls. */
 const EMPTY_PERCENT = 5
 
 /**
- * How long until one more may be switched on by the UPSes of this host; 0: now. Those that boot are seen in their load.
- * This holds for each try: nobody knows which packet is the one that is heard.
+ * Returns how long until the host's UPSes can take another start, or 0 if they can now. Booting hosts show in the load.
+ * This applies to every attempt, because any packet may be the one that starts the host.
  */
 export function untilCarriedMs(edit: OutageEdit, host: HostProgress): number {
   return Math.max(0, ...host.fed.units.map((unit) => untilCarriedByMs(edit, host, unit)))
@@ -40,13 +44,13 @@ function untilCarriedByMs(edit: OutageEdit, host: HostProgress, unit: string): n
   const { fed = 1, started = [] } = startsIn(edit.outage.hosts).get(unit) ?? {}
   const others = started.filter((one) => one.host !== host.host)
   const load = loadPercentOf(edit.state, edit.policy, unit, edit.now)
-  // An outlet has power again only after its pause.
+  // The outlet only delivers power again after its off time.
   const pauseMs = host.fed.startBy[host.way ?? 0] === 'outlet' ? edit.policy.outletHoldMs : 0
   const apartMs = Math.max(...others.map((one) => untilApartMs(edit, one, load))) - pauseMs
   const waitMs = apartMs + host.ask.attempts * YIELD_MS
   if (waitMs > 0) return waitMs
   if (load === undefined) return 0
-  // All of them together it carried before: who is the only one to boot is never refused.
+  // The UPS powered all of these hosts before, so a host that is the only one booting is never refused.
   const isAnyBooting = others.some(isTried)
   const takes = host.takesPercent ?? FULL_PERCENT / fed
   return isAnyBooting && load + BOOT_RATIO * takes > FULL_PERCENT ? LOOK_AGAIN_MS : 0
@@ -54,7 +58,10 @@ function untilCarriedByMs(edit: OutageEdit, host: HostProgress, unit: string): n
 
 type Starts = { readonly fed: number; readonly started: readonly HostProgress[] }
 
-/** By UPS: how many it feeds, and whom others are kept apart from. Of those that are up that is the last one. */
+/**
+ * Returns, for each UPS, its number of hosts and the starts that others must keep a gap from. Of the hosts that are up,
+ * only the latest counts.
+ */
 const startsIn = memoized((hosts: PowerOutage['hosts']): ReadonlyMap<string, Starts> => {
   const found = new Map<string, { fed: number; started: HostProgress[]; up?: HostProgress }>()
   for (const host of Object.values(hosts)) {
@@ -80,14 +87,19 @@ function isLater({ switchedOnAt }: HostProgress, than: HostProgress | undefined)
   return than?.switchedOnAt === undefined || elapsedMs(than.switchedOnAt, switchedOnAt) > 0
 }
 
-/** How long another one is to be kept apart from this one, negative where that time is over. What is up has ended its POST. */
+/**
+ * Returns the remaining gap after this host's start, which is negative once it has passed. A host that is up has
+ * finished its POST.
+ */
 function untilApartMs(edit: OutageEdit, one: HostProgress, load: number | undefined): number {
   const at = switchedOnAt(edit, one)
   if (at === undefined) return Number.NEGATIVE_INFINITY
   return (load === undefined && !isIdle(one) ? BLIND_APART_MS : APART_MS) - elapsedMs(at, edit.now)
 }
 
-/** When it was last switched on by us, or may have been. What is being done counts as now, as long as it is its way. */
+/**
+ * Returns the latest time at which the plan may have switched the host on. A start that is in progress counts as now.
+ */
 function switchedOnAt({ state, now }: OutageEdit, one: HostProgress): At | undefined {
   const cycle = cycleOf(state, one.host)
   const poweredAt = cycle === undefined ? undefined : powerSentAt(cycle)
@@ -114,20 +126,24 @@ const cyclesIn = derived(
     ),
 )
 
-/** When a cycle last turned an outlet on; undefined: it has not yet. */
+/** Returns when a cycle last turned an outlet on, or undefined if it has not yet. */
 export function powerSentAt({ legs }: PowerOperation): At | undefined {
   return legs.map(({ onSentAt }) => onSentAt).findLast((at) => at !== undefined)
 }
 
-/** When the packet left that was asked for last: ours at once, that of a node at any time until it answers. */
+/**
+ * Returns when the last Wake-on-LAN packet was sent. The watchdog sends its own at once, but a node may send one at any
+ * time before it responds.
+ */
 export function wokenAt({ fed, ask }: HostProgress, now: At): At {
   const { askedAt = now } = ask
   return fed.mac !== undefined || elapsedMs(askedAt, now) <= PROMPT_MS ? askedAt : now
 }
 
 /**
- * How long until the outlet of a host may be cycled; 0: now. One at a time, so that a wrong outlet is noticed; what is off
- * waits only until the one before has its power again, and for no pause: it is switched on, and nobody loses anything.
+ * Returns how long until a host's outlet may be cycled, or 0 if it may now. Cycles run one at a time, so that a wrong
+ * outlet is noticed. A host that is already off loses nothing, so it only waits until the previous host has power
+ * again.
  */
 export function untilTurnMs({ state, now }: OutageEdit, host: HostProgress, policy: HostPolicy | undefined): number {
   const isOff = host.offAt !== undefined
@@ -143,7 +159,7 @@ export function untilTurnMs({ state, now }: OutageEdit, host: HostProgress, poli
   return isBusy || isPlanned ? Math.max(WAIT_FOR_TURN_MS, spacingMs) : Math.max(0, spacingMs)
 }
 
-/** Its power was there all the time since it was shut down: its firmware has nothing to start it by. */
+/** Reports whether the host has had power ever since its shutdown, in which case its firmware will not start it. */
 export function keptPower({ state, outage }: OutageEdit, { offAt, fed }: HostProgress): boolean {
   const isKept = (name: string): boolean => {
     const part = outage.units[name]

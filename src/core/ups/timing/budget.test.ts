@@ -13,18 +13,18 @@ const needMs = (batteryS: number, haWay: 'disarm' | 'ignore', more: Partial<Nigh
   return budgetOf(state, policy.ups as UpsPolicy, 'rack')?.needMs ?? 0
 }
 
-it('an HA that only ignores its services takes ten minutes more, where a stage has to wait for it', () => {
+it('an HA that can only ignore its services adds ten minutes if a stage has to wait for it', () => {
   const disarmed = needMs(120 * MINUTE, 'disarm')
   expect(needMs(120 * MINUTE, 'ignore')).toBe(disarmed + LRM_IDLE_MS)
   const stages = [{ name: 'all', afterMs: 60_000, shedTags: [], hosts: ['pve1', 'pve2'] }]
   expect(needMs(120 * MINUTE, 'ignore', { ups: { stages } })).toBe(needMs(120 * MINUTE, 'disarm', { ups: { stages } }))
 })
 
-it('a battery without these ten minutes is not called too small: the nodes go together', () => {
+it('a battery that cannot cover the LRM wait is not too small, because the nodes shut down together', () => {
   expect(needMs(15 * MINUTE, 'ignore')).toBe(needMs(15 * MINUTE, 'disarm'))
 })
 
-it('what was worked out of one report of a cluster is freed with the next, which comes at every poll', async () => {
+it('estimates cached for one cluster report are freed when the next poll replaces it', async () => {
   const { state, policy } = night({ world: haTwo })
   const report = () => needOf({ ...state, powerSites: { ...state.powerSites } }, policy.ups, policy.ups.hosts[0])
   const first = new WeakRef(report())
@@ -35,7 +35,7 @@ it('what was worked out of one report of a cluster is freed with the next, which
   expect(report().host).toBe('pve1')
 })
 
-it('a time that is learned counts at once, also the second time in one decision', () => {
+it('a measured duration takes effect at once, even the second time in one decision', () => {
   const { state, policy } = night({ world: haTwo })
   const draft = new Draft(state, state.roundNow.now.at)
   const after = (ms: number) => {

@@ -7,22 +7,25 @@ import { guestOrders, runningOn } from '../guests/progress.ts'
 import { votesWithout } from '../ha/quorum.ts'
 import { learnedGuest, learnedMs, learnedNode } from './learned.ts'
 
-/** What HA takes to let go, and Ceph to take its flag. */
+/** The time allowed for disarming HA and setting the Ceph flag. */
 export const HA_NEED_MS = 30_000
 
 export type Budget = {
   /**
-   * What it takes to bring down all that the plan shuts down on this UPS, stage after stage; with the ten minutes that an
-   * HA which cannot be disarmed holds its watchdogs, where the battery has them. Where not the stages go together.
+   * The time needed to run all stages on this UPS. If HA cannot be disarmed, it includes ten minutes for the LRMs to
+   * become idle, provided that the battery allows that; otherwise the stages run together.
    */
   readonly needMs: number
-  /** What the UPS reckons that its battery has, at its present load. */
+  /** The runtime that the UPS estimates at its current load. */
   readonly runtimeMs?: number
-  /** What would be left then, beyond what the plan keeps in hand; negative: the battery is too small. */
+  /** The runtime left after the shutdown and the reserve. A negative value means that the battery is too small. */
   readonly marginMs?: number
 }
 
-/** The battery of a UPS against what has to be done on it; undefined where the plan shuts nothing down there. */
+/**
+ * Compares the runtime of a UPS with the time that its shutdown needs. Returns undefined if the plan shuts nothing down
+ * on it.
+ */
 export function budgetOf(state: State, policy: UpsPolicy, unit: string): Budget | undefined {
   const fed = policy.hosts.filter(({ units }) => units.includes(unit))
   let needMs = 0
@@ -46,8 +49,8 @@ function waitsOf(site: PowerSite, { stages }: UpsPolicy): readonly number[] {
 }
 
 /**
- * How long the watchdogs are held on after that where HA can only ignore its services, as far as a stage waits for it:
- * one that leaves nodes behind without quorum. Nodes that go together, at the end of the battery, wait for nothing.
+ * Returns how long a stage waits for the LRMs if HA can only ignore its services. Only a stage that leaves nodes
+ * without quorum waits; nodes that shut down together do not.
  */
 export function lrmWaitMs(site: PowerSite | undefined, stages: readonly StagePolicy[], upTo: number): number {
   if (site === undefined || site.ha.quiet || site.ha.way !== 'ignore') return 0
@@ -66,11 +69,11 @@ export type HostNeed = {
   readonly guests: number
   readonly guestsMs: number
   readonly nodeMs: number
-  /** Both times were measured before; otherwise they are what is configured. */
+  /** Whether both times were measured. Otherwise the configured values are used. */
   readonly learned: boolean
 }
 
-/** How long it takes to bring a host down: its guests, group after group, and then itself. */
+/** Returns how long it takes to shut down a host's guests, group by group, and then the host itself. */
 export function needOf(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
   const known = needsIn(state.powerSites)(versionOf(state.learnedTimes))(policy)
   const need = known.get(fed.host) ?? reckoned(state, policy, fed)
@@ -78,11 +81,11 @@ export function needOf(state: State, policy: UpsPolicy, fed: FedHost): HostNeed 
   return need
 }
 
-/** Each host asks for the needs of all that share its UPS. */
+/** The estimates are cached, because each host needs those of all hosts that share its UPS. */
 const needsIn = derived((_sites: State['powerSites']) =>
   memoized((_version: object) => memoized((_policy: UpsPolicy) => new Map<string, HostNeed>())),
 )
-/** Another object after each change, also within one decision. */
+/** Returns a cache key that changes whenever the measured times do, even within one decision. */
 const versionOf = derived((_learned: State['learnedTimes']) => ({}))
 
 function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
@@ -98,7 +101,7 @@ function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
     })
     guestsMs += Math.max(...times)
   }
-  // What is locked holds up nobody, and is given all of its own time.
+  // A locked guest does not delay the others, but gets its full timeout.
   const locked = guests.filter(({ guest }) => guest.locked).map(({ guest }) => guest.downMs ?? policy.guestDownMs)
   guestsMs = Math.max(guestsMs, ...locked)
   const node = learnedMs(state, learnedNode(fed.host))
@@ -112,7 +115,7 @@ function reckoned(state: State, policy: UpsPolicy, fed: FedHost): HostNeed {
   }
 }
 
-/** Hosts of one stage go side by side, stages one after the other. */
+/** Returns the duration of one stage, whose hosts shut down in parallel. */
 export function stageNeedMs(needs: readonly HostNeed[]): number {
   return Math.max(0, ...needs.map(({ guestsMs, nodeMs }) => guestsMs + nodeMs))
 }

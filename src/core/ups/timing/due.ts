@@ -6,7 +6,9 @@ import { type At, elapsedMs } from '../../time.ts'
 import { type Battery, batteryOf, hurryOf } from '../battery/runtime.ts'
 import { HA_NEED_MS, lrmWaitMs, needOf, stageNeedMs } from './budget.ts'
 
-/** The runtime that a UPS reckons with jumps: so wide is the mark that it has to meet, at least. */
+/**
+ * The minimum width of the runtime range in which a stage begins early, because the runtime that a UPS reports jumps.
+ */
 const MIN_BAND_MS = 2 * 60_000
 
 export type Due = {
@@ -14,7 +16,7 @@ export type Due = {
   readonly sentence: string
 }
 
-/** Everything that `due` is judged by, for one host on battery. */
+/** The inputs for deciding whether a stage is due for one host on battery. */
 export type DueQuestion = {
   readonly state: State
   readonly policy: UpsPolicy
@@ -23,7 +25,7 @@ export type DueQuestion = {
   readonly now: At
 }
 
-/** Whether it is time for this stage by the battery of this host, and why; undefined where it is not on battery. */
+/** Returns why a stage is due for this host, or undefined if it is not due or the host is not on battery. */
 export function dueFor(question: DueQuestion, index: number): Due | undefined {
   const { outage, host, policy, state, now } = question
   const stage = outage.stages[index]
@@ -34,7 +36,7 @@ export function dueFor(question: DueQuestion, index: number): Due | undefined {
   return dueByItself(stage, battery) ?? dueByBudget(question, index, battery)
 }
 
-/** The time on battery after which a stage is due, or undefined if it does not go by the clock. */
+/** Returns the time on battery after which a stage is due, or undefined if it has no time trigger. */
 export function clockOf({ plan, postponedToMs }: StageProgress): number | undefined {
   return postponedToMs ?? plan.afterMs
 }
@@ -54,13 +56,14 @@ function dueByItself(stage: StageProgress, battery: Battery): Due | undefined {
   return undefined
 }
 
-/** What is still to be done from this stage on has to fit into what the battery has left. */
+/** Makes a stage due if the remaining shutdown would otherwise not fit into the battery's runtime. */
 function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Battery): Due | undefined {
   if (runtimeMs === undefined) return undefined
   const { marginMs } = question.policy
   const needMs = needFrom(question, index)
   const waitMs = waitFrom(question, index)
-  // Begun for the sake of the wait only while that fits: later nodes go together, and wait for nothing.
+  // A stage begins early for the LRM wait only while that wait fits. Later, the nodes shut down together without
+  // waiting.
   const isTimeToWait = runtimeMs >= needMs + waitMs && runtimeMs <= needMs + waitMs + Math.max(marginMs, MIN_BAND_MS)
   if (runtimeMs > needMs + marginMs && (waitMs === 0 || !isTimeToWait)) return undefined
   const ha = waitMs === 0 || !isTimeToWait ? '' : `, HA takes ${spell(waitMs)} to release the node watchdogs`
@@ -71,8 +74,8 @@ function dueByBudget(question: DueQuestion, index: number, { runtimeMs }: Batter
 }
 
 /**
- * When `dueFor` will say yes if the battery drains as the UPS reckons: for a countdown, never for deciding. Infinite where
- * the UPS reports too little to tell; undefined where the host is not on battery.
+ * Estimates when a stage will be due, for display only. Returns infinity if the UPS reports too little, and undefined
+ * if the host is not on battery.
  */
 function dueInMs(question: DueQuestion, index: number): number | undefined {
   if (dueFor(question, index) !== undefined) return 0
@@ -84,7 +87,7 @@ function dueInMs(question: DueQuestion, index: number): number | undefined {
   return Math.min(byTimeMs, dueByBatteryInMs(question, index, battery))
 }
 
-/** When a stage will be due by charge, runtime or budget. */
+/** Estimates when a stage will be due because of the charge, the runtime or the time that the shutdown needs. */
 function dueByBatteryInMs(question: DueQuestion, index: number, { chargePercent, runtimeMs }: Battery): number {
   const { outage, policy } = question
   const plan = outage.stages[index]?.plan
@@ -101,8 +104,8 @@ function dueByBatteryInMs(question: DueQuestion, index: number, { chargePercent,
 }
 
 /**
- * How long a stage can still be put off. The shutdown has to be over before the UPS calls its battery low, because upsmon
- * then forces a shutdown and cuts the power. Returns 0 if the runtime is unknown.
+ * Returns how long a stage can still be postponed, or 0 if the runtime is unknown. The shutdown must finish before the
+ * UPS reports a low battery, because upsmon then forces a shutdown and cuts the power.
  */
 export function spareMs(question: DueQuestion, index: number): number {
   const { outage, host, policy, state, now } = question
@@ -117,12 +120,12 @@ export function spareMs(question: DueQuestion, index: number): number {
   return Math.min(runtimeMs - keptMs, dueByBatteryInMs(question, index, battery))
 }
 
-/** A stage that has not begun, with one question for each kind of host on battery that can make it due. */
+/** A stage that has not begun, with one check for each kind of host on battery that can make it due. */
 export type StageAhead = {
   readonly index: number
   readonly stage: StageProgress
   readonly questions: readonly DueQuestion[]
-  /** The time until it is due, for a countdown. */
+  /** The time until the stage is due, for a countdown. */
   readonly inMs: number
 }
 
@@ -135,7 +138,7 @@ export function stagesAhead(state: State, outage: PowerOutage, now: At): readonl
     const hosts = Object.values(outage.hosts).filter((host) =>
       sheds ? host.stage < 0 || host.stage >= index : host.stage === index && host.step === 'running',
     )
-    // Hosts that are fed alike are due together.
+    // Hosts with the same cluster and UPSes are due at the same time.
     const kinds = new Map(hosts.map((host) => [`${host.cluster} ${host.fed.onBatteryWhen} ${host.fed.units}`, host]))
     const due = [...kinds.values()].flatMap((host) => {
       const question = { state, policy, outage, host, now }
@@ -148,7 +151,7 @@ export function stagesAhead(state: State, outage: PowerOutage, now: At): readonl
   })
 }
 
-/** Whether what is still to be done from this stage on only just fits into what the battery has left. */
+/** Reports whether the remaining shutdown leaves no battery runtime to spare. */
 export function isOutOfBudget(question: DueQuestion, index: number): boolean {
   const { state, policy, outage, host, now } = question
   if (hurryOf(state, policy, outage, host.fed, now) !== undefined) return true
@@ -164,7 +167,10 @@ function waitFrom({ state, outage, host, now }: DueQuestion, index: number): num
   return Math.max(0, waitMs - (haFollowedAt === undefined ? 0 : elapsedMs(haFollowedAt, now)))
 }
 
-/** Time to bring down what this stage and those after it still have running, of hosts that share a UPS with this one. */
+/**
+ * Returns the time needed to shut down this stage and the later ones, counting the hosts that share a UPS with this
+ * host.
+ */
 function needFrom({ state, policy, outage, host }: DueQuestion, index: number): number {
   let needMs = HA_NEED_MS
   for (let at = index; at < outage.stages.length; at += 1) {

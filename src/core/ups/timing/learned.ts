@@ -3,13 +3,13 @@ import type { State } from '../../state/types.ts'
 
 const KEPT = 5
 
-/** Remembers how long something took. */
+/** Records a measured duration. */
 export function learn(draft: Draft, key: string, tookMs: number): void {
   const before = draft.state.learnedTimes[key]?.tookMs ?? []
   draft.put('learnedTimes', key, { key, tookMs: [...before, Math.max(0, Math.round(tookMs))].slice(-KEPT) })
 }
 
-/** The longest of the last times: a battery forgives no optimism. */
+/** Returns the longest recent duration, because underestimating it could exhaust the battery. */
 export function learnedMs(state: State, key: string): number | undefined {
   const took = state.learnedTimes[key]?.tookMs
   return took === undefined || took.length === 0 ? undefined : Math.max(...took)

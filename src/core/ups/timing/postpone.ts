@@ -14,11 +14,11 @@ const SITE_WAIT_MS = 60_000
 const MIN_DELAY_MS = 1_000
 
 export type Postponement = {
-  /** The stage that is next by the clock. */
+  /** The next stage that is due by time on battery. */
   readonly stage: string
   readonly beginsInMs: number
   readonly delayMs: number
-  /** How much further it could be postponed. */
+  /** The additional delay that the battery would allow. */
   readonly furtherMs: number
   /** All stages of the power failure, with their new times. */
   readonly stages: readonly StageProgress[]
@@ -121,7 +121,7 @@ function timeOnBatteryMs({ state, policy, outage, host, now }: DueQuestion): num
   return batteryOf(state, policy, outage, host.fed, now)?.onBatteryMs ?? 0
 }
 
-/** Reads correctly both as the preview of an order and as its answer. */
+/** Describes a postponement. The text serves as both the preview of a request and its response. */
 export function postponementSentence({ stage, beginsInMs, delayMs, furtherMs }: Postponement, forMs: number): string {
   const begins = `Stage ${stage} will begin in ${spell(beginsInMs)}, ${spell(delayMs)} later than planned.`
   const limit =
