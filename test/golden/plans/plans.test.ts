@@ -12,7 +12,7 @@ import { NOON, SITUATIONS } from './situations.ts'
 const here = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 const update = process.env.UPDATE_GOLDEN === '1'
 
-/** Golden text is in UTC wherever it is read. */
+/** The golden files use UTC, regardless of the local time zone. */
 process.env.TZ = 'UTC'
 
 describe('plans', () => {
@@ -20,14 +20,14 @@ describe('plans', () => {
     const file = here(`./${name}.json`)
     const expected = here(`./${name}.txt`)
 
-    it(`${name}: the file holds the situation, and the plan for it is as written down`, () => {
+    it(`${name}: the stored situation is current, and its plan matches the golden file`, () => {
       const json = `${JSON.stringify(situationOf(state, NOON), null, 1)}\n`
       if (update) writeFileSync(file, json)
       expect(existsSync(file), `${file} is missing: UPDATE_GOLDEN=1`).toBe(true)
       const [stored, built] = [JSON.parse(readFileSync(file, 'utf8')), JSON.parse(json)]
-      // The policy may have gained keys since the file was written, as it may with the files that people keep.
+      // The policy may have gained keys since the file was written, as can happen with users' exported files.
       expect(built.state.policy).toMatchObject(stored.state.policy)
-      // So may the state: a collection that the file lacks is empty.
+      // The state may have gained collections too. Those that the file lacks are empty.
       const filled = { ...stored, state: { ...EMPTY_SNAPSHOT, ...stored.state } }
       expect({ ...built, state: { ...built.state, policy: stored.state.policy } }).toEqual(filled)
       const parsed = parseSituation(JSON.parse(readFileSync(file, 'utf8')))
@@ -38,21 +38,21 @@ describe('plans', () => {
     })
   }
 
-  it('has no file that belongs to no situation', () => {
+  it('every golden file belongs to a situation', () => {
     const names = readdirSync(here('.'))
       .filter((file) => /\.(json|txt)$/.test(file))
       .map((file) => file.replace(/\.\w+$/, ''))
     expect(new Set(names)).toEqual(new Set(Object.keys(SITUATIONS)))
   })
 
-  it('refuses what is no situation, with the place', () => {
+  it('a file that is not a valid situation is refused with the location of the error', () => {
     expect(parseSituation({ format: 'something else' })).toMatchObject({ ok: false })
     const damaged = { ...situationOf(SITUATIONS['dead-host'] as never, NOON), state: { policy: {} } }
     const parsed = parseSituation(JSON.parse(JSON.stringify(damaged)))
     expect(parsed.ok ? [] : parsed.sentences.join('\n')).toContain('state.policy.mode')
   })
 
-  it('changes nothing: the same situation gives the same plan again', () => {
+  it('planning does not modify the situation, so it gives the same plan twice', () => {
     const situation = situationOf(SITUATIONS['dead-host'] as never, NOON)
     expect(planSituation(situation)).toEqual(planSituation(situation))
   })

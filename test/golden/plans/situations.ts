@@ -9,7 +9,7 @@ function round(over: Partial<Round>, state = calm()): State {
   return { ...state, roundNow: { now: { ...(state.roundNow.now as Round), ...over } } }
 }
 
-/** pve2 is dead by three rounds without a reply; everything else is healthy. */
+/** Returns a state in which pve2 has missed three rounds and everything else is healthy. */
 function dead(over: Partial<State> = {}, host: Partial<HostNow> = {}): State {
   const state = calm()
   const pve2 = { ...hostNow('pve2', 'down', 3), ...host }
@@ -67,7 +67,9 @@ function fpingMissing(): State {
 
 const outage = { id: 'outage-1', startedAt: ago(3 * HOUR), verdict: 'down' as const, cycles: 5, wouldCycles: 0 }
 
-/** One strange night each, by name; the files beside this one are made from them and read as `plan FILE` reads them. */
+/**
+ * The test situations by name. The JSON files in this folder are generated from them, and are read as by `plan FILE`.
+ */
 export const SITUATIONS: Record<string, State> = {
   'all-well': calm(),
   'dead-host': dead(),
