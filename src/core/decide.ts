@@ -131,7 +131,7 @@ function configured(draft: Draft, moved: readonly string[]): void {
   for (const host of moved) draft.put('hostsNow', host, undefined)
   draft.report(
     'configuration-loaded',
-    `The configuration is in force: ${count(names.size, 'host')}, mode ${draft.state.policy.mode}.`,
+    `The configuration was loaded with ${count(names.size, 'host')} in ${draft.state.policy.mode} mode.`,
   )
   reportOutletDoubts(draft)
 }

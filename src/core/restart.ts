@@ -70,11 +70,11 @@ function describeOpen(state: State, open: readonly PowerOperation[]): string {
   const run = liveRun(state)
   const updated = run && currentHost(run)
   const work = [
-    ...open.map(({ kind, target, barrier }) => `the ${OPERATION_NAMES[kind]} of ${target} (${barrier})`),
+    ...open.map(({ kind, target }) => `the ${OPERATION_NAMES[kind]} of ${target}`),
     ...(updated === undefined ? [] : [`the update of ${updated.host} (${run?.paused ? 'paused' : updated.step})`]),
     ...(liveOutage(state) === undefined ? [] : ['a power failure']),
   ]
-  return work.length === 0 ? 'nothing was in flight' : `taking over ${work.join(', ')}`
+  return work.length === 0 ? 'with no unfinished work' : `taking over ${work.join(', ')}`
 }
 
 /**

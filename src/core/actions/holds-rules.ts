@@ -1,5 +1,5 @@
 import { list, spell } from '../phrase.ts'
-import { describeRequest, endOf, requestsOn } from '../power/requests.ts'
+import { describeRequest, endOf, requestsOn, startedBy } from '../power/requests.ts'
 import { installingOn } from '../queries/live-update.ts'
 import { isIdle, planNeedsHaDisarmed } from '../queries/plan-progress.ts'
 import { anyOnBattery, fedHost, liveOutage, onBattery, unknownUnits } from '../queries/supply.ts'
@@ -88,9 +88,13 @@ export const hostRequest = <Code extends string>(
     )
     if (found === undefined) return undefined
     const end = endOf(found.until)
-    const left = end === undefined ? 'until it is ended by hand' : `for ${spell(elapsedMs(now, end))} more`
-    const what = { operator: 'Paused', maintenance: 'In maintenance', update: 'Being updated' }[owner]
-    return `${what} by ${found.by} ${left}: ${found.reason}.`
+    const left = end === undefined ? 'until further notice' : `for another ${spell(elapsedMs(now, end))}`
+    const what = {
+      operator: 'Recovery is paused',
+      maintenance: 'The host is in maintenance',
+      update: 'The host is being updated',
+    }[owner]
+    return `${what} ${left} (${startedBy(found)}).`
   },
 })
 
@@ -103,9 +107,9 @@ export const request = (code: string, owner: Exclude<Owner, 'update'>, blocked: 
       .flatMap((host) => requestsOn(state, host))
       .find((each) => ownerOf(each) === owner && each.blocks.includes(blocked))
     if (found === undefined) return undefined
-    if (owner === 'other') return `${describeRequest(found)} comes first.`
+    if (owner === 'other') return `${describeRequest(found)} takes priority.`
     const who = found.target === '*' ? 'The watchdog' : found.target
-    return `${who} was ${owner === 'operator' ? 'paused' : 'put in maintenance'} by ${found.by}: ${found.reason}.`
+    return `${who} is ${owner === 'operator' ? 'paused' : 'in maintenance'} (${startedBy(found)}).`
   },
 })
 
@@ -173,11 +177,11 @@ export const powerFailureOfHost: Rule<'ups-on-battery'> = {
   when: 'A power failure is in progress, unless mains has returned and the host is back.',
   check(state, { host = '' }, now) {
     if (!isPowerFailure(state, now)) return undefined
-    if (anyOnBattery(state, now)) return 'The cluster runs on battery: the power plan decides about hosts now.'
+    if (anyOnBattery(state, now)) return 'The cluster is on battery, so the power failure plan controls the hosts.'
     const outage = liveOutage(state)
     const progress = outage?.hosts[host]
     if (outage?.phase === 'returning' && (progress === undefined || isIdle(progress))) return undefined
-    return 'The power failure is not over: the power plan brings hosts back in their order.'
+    return 'The power failure plan is still running, and will restart the hosts in order.'
   },
 }
 
@@ -188,7 +192,7 @@ export const hostOnBattery: Rule<'ups-on-battery'> = {
     const { ups } = state.policy
     const fed = fedHost(ups, host)
     if (ups === undefined || fed === undefined || !onBattery(state, ups, fed, now)) return undefined
-    return `${host} is not started on battery: it would have to go down again.`
+    return `${host} will not be started while it is on battery.`
   },
 }
 
@@ -199,7 +203,7 @@ export const upsUnknown: Rule<'ups-unknown'> = {
     const names = unknownUnits(state, now)
     if (names.length === 0) return undefined
     const responds = names.length === 1 ? 'it responds' : 'they respond'
-    return `The state of UPS ${list(names)} is unknown: until ${responds}, or every battery must be empty, a host may be down because of a power failure.`
+    return `The state of UPS ${list(names)} is unknown, so a power failure cannot be ruled out until ${responds} or every battery must be empty.`
   },
 }
 

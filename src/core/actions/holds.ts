@@ -39,7 +39,7 @@ const ORDER = {
 
 const SWITCH = {
   leadership: [notLeader],
-  store: [storeUnavailable('The state cannot be written: a power cycle could be forgotten halfway.')],
+  store: [storeUnavailable('The state cannot be written, so a power cycle could not be tracked safely.')],
   pause: [hostRequest('paused', 'operator', 'recovery')],
   maintenance: [hostRequest('maintenance', 'maintenance', 'recovery')],
   battery: [powerFailureOfHost, upsUnknown],
@@ -69,7 +69,7 @@ const SWITCHING = {
     battery: [hostOnBattery],
   },
   'switch-operator': {
-    what: 'Cut the power of a host on a person’s order',
+    what: 'Cut the power of a host at an operator’s request',
     ...ORDER,
     store: SWITCH.store,
     work: [installing('unless-paused')],
@@ -140,7 +140,7 @@ export const HOLDS = {
     battery: GUEST.battery,
     'dry-run': [dryRun('The watchdog is in dry-run mode and changes no guest; --check shows what would be patched.')],
   },
-  disarm: { what: 'Disarm the watchdog of a node on a person’s order', ...ORDER, store: [storeUnavailable()] },
+  disarm: { what: 'Disarm the watchdog of a node at an operator’s request', ...ORDER, store: [storeUnavailable()] },
   'arm-ha': { what: 'Arm HA again after `node-watchdog disarm`', ...ORDER, battery: [haNeededDisarmed] },
   order: { what: 'Start watchdog-mux again, or change or test the watchdog of a VM', ...ORDER },
 } satisfies Record<string, Row>

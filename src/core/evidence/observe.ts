@@ -238,7 +238,7 @@ function observeReferences(draft: Draft, number: number, byHost: AnswersByHost):
       'self-isolated',
       configured
         ? 'No reference target answers. The problem may be the watchdog’s own network: no host is power-cycled meanwhile.'
-        : 'Nothing at all answers. The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
+        : 'No host is responding. The problem may be the watchdog’s own network: no host is power-cycled meanwhile.',
     )
   } else if (round.isolatedSince !== undefined && referencesAnswer === true) {
     const ms = elapsedMs(round.isolatedSince, draft.now)

@@ -51,7 +51,7 @@ export const clusterGuards: readonly Guard[] = [
       const stop = view.cleanStops[host.name]
       if (stop?.kind !== 'rebooting') return undefined
       const leftMs = host.bootGraceMs - elapsedMs(stop.at, now)
-      return leftMs > 0 ? `${host.name} is rebooting; ${spell(leftMs)} of its boot grace are left.` : undefined
+      return leftMs > 0 ? `${host.name} is rebooting, and has another ${spell(leftMs)} to come back.` : undefined
     }),
   },
   {

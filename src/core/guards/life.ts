@@ -49,7 +49,7 @@ function evidenceMissing({ state, now, host, hostNow }: Situation): string | und
   }
   const rounds = Math.max(hostNow?.failures ?? 0, hostNow?.wedgedRounds ?? 0)
   if (rounds >= failureThreshold) return undefined
-  return `Only ${rounds} of ${failureThreshold} rounds in a row had no reply.`
+  return `${host.name} has not missed enough probe rounds in a row to count as down (${rounds} of ${failureThreshold}).`
 }
 
 function wedged({ host, hostNow }: Situation): string | undefined {
@@ -73,7 +73,7 @@ function startupGrace({ state, now }: Situation): string | undefined {
   if (marksUnread === true) return 'The watchdog is still reading which outlets it turned off before it restarted.'
   const leftMs = state.policy.startupGraceMs - elapsedMs(graceFrom, now)
   if (leftMs <= 0) return undefined
-  return `The watchdog has only just started or resumed; ${spell(leftMs)} of its start-up grace are left.`
+  return `The watchdog has only just started or resumed, and waits another ${spell(leftMs)} before it acts.`
 }
 
 function bootGrace({ state, now, host, record }: Situation): string | undefined {
@@ -84,7 +84,7 @@ function bootGrace({ state, now, host, record }: Situation): string | undefined 
   // this process.
   const leftMs = until.bootId === now.bootId ? elapsedMs(now, until) : host.bootGraceMs - sinceStartMs(state, now)
   if (leftMs <= 0) return undefined
-  return `${host.name} was switched on a short while ago; ${spell(leftMs)} of its boot grace are left.`
+  return `${host.name} was switched on a short while ago, and has another ${spell(leftMs)} to boot.`
 }
 
 /** A host that has not responded since its power may have returned gets the same time to boot as after an ON. */
@@ -93,7 +93,7 @@ function bootsAfterBlackout({ state, now, host, hostNow }: Situation): string | 
   for (const { at, what } of powerReturns(state, host)) {
     const agoMs = sinceMs(state, at, now)
     if (agoMs >= host.bootGraceMs || (life !== undefined && elapsedMs(life, now) < agoMs)) continue
-    return `${host.name} may be booting after a blackout, because ${what} ${spell(agoMs)} ago; ${spell(host.bootGraceMs - agoMs)} of its boot grace are left.`
+    return `${host.name} may be booting after a blackout, because ${what} ${spell(agoMs)} ago. It has another ${spell(host.bootGraceMs - agoMs)} to boot.`
   }
   return undefined
 }

@@ -5,7 +5,7 @@ import { turnedOffBy } from '../power/outlet-faults.ts'
 import { outletOf } from '../power/outlets.ts'
 import { requestsOn } from '../power/requests.ts'
 import { liveOutage } from '../queries/supply.ts'
-import { AUTOMATIC, outletKey, type PowerOperation } from '../state/features/power.ts'
+import { AUTOMATIC, OPERATION_NAMES, outletKey, type PowerOperation } from '../state/features/power.ts'
 import { feedsOf, metaOf } from '../state/initial.ts'
 import { allOutlets, policyIndex } from '../state/policy-index.ts'
 import { operationsIn } from '../state/rows.ts'
@@ -71,19 +71,19 @@ function runsHere({ state, host, purpose }: Situation): string | undefined {
     ? Object.values(feedsOf(state).peers)
     : []) {
     if (node === undefined || unmatched === undefined || !Object.hasOwn(unmatched, host.name)) continue
-    return `The guest in which the watchdog runs is on node ${node}, which may be ${host.name}. ${unmatched[host.name]}`
+    return `The watchdog runs in a guest on node ${node}, which may be ${host.name}. ${unmatched[host.name]}`
   }
   if (feedsOf(state).peers[host.cluster]?.carriesUs.includes(host.name) === true) {
-    return `The guest in which the watchdog runs is on ${host.name}.`
+    return `The watchdog runs in a guest on ${host.name}.`
   }
   if (!host.runsHere) return undefined
-  return `The watchdog runs on ${host.name}: with its power cut nobody would be left to turn it on.`
+  return `The watchdog runs on ${host.name}, so it could not turn the power back on.`
 }
 
 function identityMismatch({ state, host }: Situation): string | undefined {
   const bad = allOutlets(host).find(({ device }) => state.devicesNow[device]?.identityOk === false)
   if (bad === undefined) return undefined
-  return `${bad.device} is not the device that was pinned. If it was replaced: proxmox-watchdog devices accept ${bad.device}.`
+  return `${bad.device} is not the device that was pinned. If it was replaced, run proxmox-watchdog devices accept ${bad.device}.`
 }
 
 function unreachable({ state, host, self }: Situation): string | undefined {
@@ -106,7 +106,7 @@ function cycleInFlight({ state, now, host, self, purpose }: Situation): string |
     if (operation.id === self?.id) continue
     if (isStart && letsOthersStart(operation, allOutlets(host))) continue
     if (isSettled(operation) && !sharesDevice(operation, allOutlets(host))) continue
-    return `${operation.target} is being switched (${operation.kind}): one host at a time.`
+    return `The ${OPERATION_NAMES[operation.kind]} of ${operation.target} is in progress, and only one host is switched at a time.`
   }
   if (isStart || purpose === 'operator' || (self !== undefined && self.barrier !== 'checking')) return undefined
   const ended = metaOf(state).lastCycleEndedAt
@@ -185,7 +185,7 @@ function drawsStandby({ state, host }: Situation): string | undefined {
     total += reading.watts
   }
   if (total > limit) return undefined
-  return `${host.name} draws only ${total.toFixed(1)} W: it was shut down, or lost its own supply. A cycle would not show why.`
+  return `${host.name} draws only ${total.toFixed(1)} W, so it was shut down or its power supply has failed.`
 }
 
 export function cyclesInADay(state: State, record: HostRecord, now: At): number {
@@ -199,8 +199,10 @@ function cycleLimit({ state, now, record, self }: Situation): string | undefined
   if (record.lockout !== undefined) return record.lockout.sentence
   const { maxCyclesPerOutage, maxCyclesPerDay } = state.policy
   const cycles = record.outage?.cycles ?? 0
-  if (cycles >= maxCyclesPerOutage) return `${count(cycles, 'power cycle')} in this outage did not help; more will not.`
+  if (cycles >= maxCyclesPerOutage)
+    return `${count(cycles, 'power cycle')} did not help, which is the limit for one outage.`
   const recent = cyclesInADay(state, record, now)
-  if (recent >= maxCyclesPerDay) return `${count(recent, 'power cycle')} within a day: something else is wrong.`
+  if (recent >= maxCyclesPerDay)
+    return `The host has had ${count(recent, 'power cycle')} within a day, which is the limit.`
   return undefined
 }

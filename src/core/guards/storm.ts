@@ -69,7 +69,7 @@ const refusalOf = memoized((counted: Unresponsive) => ({
 }))
 
 function tooMany({ names, limit }: Unresponsive): string {
-  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), more than ${limit}`
+  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), which exceeds the limit of ${limit}`
 }
 
 /** After a long storm with healthy reference targets and mains power, a single dead host is power-cycled as a test. */

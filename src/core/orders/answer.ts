@@ -8,7 +8,10 @@ export function answer(draft: Draft, ok: boolean, code: string, sentence: string
 }
 
 export function refuse(draft: Draft, order: Order, code: string, sentence: string, host?: string): void {
-  draft.report('order-refused', `${order.by} asked for ${order.order}: refused. ${sentence}`, { host, guards: [code] })
+  draft.report('order-refused', `The ${order.order} request from ${order.by} was refused. ${sentence}`, {
+    host,
+    guards: [code],
+  })
   answer(draft, false, code, sentence)
 }
 

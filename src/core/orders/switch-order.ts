@@ -186,7 +186,13 @@ function keysOf(draft: Draft, target: string): Set<string> {
 
 function turnOff(draft: Draft, order: SwitchOrder, target: string): void {
   if (order.untilMs === undefined) {
-    return refuse(draft, order, 'end-missing', 'Say how long it stays off: --for 2h, or --until-released.', target)
+    return refuse(
+      draft,
+      order,
+      'end-missing',
+      'Specify how long it should stay off, with --for 2h or --until-released.',
+      target,
+    )
   }
   const until = order.untilMs === 'release' ? 'release' : { at: later(draft.now, order.untilMs) }
   endEarlierRequests(draft, target)

@@ -85,7 +85,7 @@ function maintenance(draft: Draft, order: Extract<Order, { order: 'maintenance' 
     blocks: ['recovery', 'update'],
     until: { at: later(draft.now, order.forMs) },
   })
-  const sentence = `${order.host} is in maintenance for ${spell(order.forMs)}: it is watched, and not power-cycled.`
+  const sentence = `${order.host} is in maintenance for ${spell(order.forMs)}. It is still monitored, but will not be power-cycled.`
   draft.report('claim-made', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'maintenance', sentence)
 }
@@ -120,7 +120,7 @@ function clearLockout(draft: Draft, order: Extract<Order, { order: 'clear-lockou
   // Warnings that come from the device's own data cannot be cleared, so they are repeated.
   const host = hostOf(draft.state, order.host)
   const doubts = host === undefined ? [] : outletDoubts(draft.state, host).map((doubt) => ` ${doubt.sentence}`)
-  const sentence = `Cleared for ${order.host}: ${list(cleared)}.${doubts.join('')}`
+  const sentence = `Cleared ${list(cleared)} of ${order.host}.${doubts.join('')}`
   draft.report('lockout-cleared', `${order.by}: ${sentence}`, { host: order.host })
   answer(draft, true, 'cleared', sentence)
 }

@@ -36,7 +36,7 @@ export function watchOnly(state: State, input: Input, now: At): Decision {
   switch (input.kind) {
     case 'operator':
     case 'update-order':
-      answer(draft, false, 'not-leader', pair?.refusal ?? 'This instance does not lead.')
+      answer(draft, false, 'not-leader', pair?.refusal ?? 'This instance is not the leader.')
       break
     case 'started':
       draft.report('watchdog-started', `The watchdog started (${state.policy.mode}) as one of several instances.`)

@@ -66,7 +66,7 @@ function steer(draft: Draft, operation: PowerOperation, winner: PowerRequest | u
       return endEarly(draft, operation, 'outranked', describeRequest(winner))
   }
   if (own !== undefined || operation.barrier === 'all-on' || operation.barrier === 'stuck') return
-  endEarly(draft, operation, 'claim-ended', `The request behind it has ended: ${operation.reason}.`)
+  endEarly(draft, operation, 'claim-ended', `The request for it (${operation.reason}) has ended.`)
 }
 
 function endEarly(draft: Draft, operation: PowerOperation, code: string, sentence: string): void {

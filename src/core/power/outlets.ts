@@ -172,7 +172,11 @@ export function checkIdentity(
   const outlets = areAll ? Object.keys(readings) : undefined
   if (pin === undefined) {
     draft.put('pins', device, { device, ...identity, at: draft.now, aliases: aliasesOf(readings), outlets })
-    draft.report('identity-pinned', `${device} is ${identity.model} with id ${identity.deviceId}: pinned.`, { device })
+    draft.report(
+      'identity-pinned',
+      `${device} was identified as ${identity.model} with id ${identity.deviceId}, and is now pinned.`,
+      { device },
+    )
     reportOutletDoubts(draft, { device, pin })
     return true
   }
@@ -180,7 +184,7 @@ export function checkIdentity(
     if (draft.state.devicesNow[device]?.identityOk !== false) {
       draft.report(
         'identity-mismatch',
-        `${device} says it is ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Nothing is switched on it. If it was replaced: proxmox-watchdog devices accept ${device}.`,
+        `${device} says it is ${identity.deviceId} (${identity.model}), but ${pin.deviceId} (${pin.model}) was pinned. Nothing is switched on it. If it was replaced, run proxmox-watchdog devices accept ${device}.`,
         { device },
       )
     }

@@ -110,6 +110,11 @@ export function describeRequest(request: PowerRequest): string {
   return `The ${what} of ${on} by ${request.by} (${request.reason})`
 }
 
+/** Says who made a request and why. The reason `by hand` is omitted, because the CLI and the page send it by default. */
+export function startedBy({ by, reason }: PowerRequest): string {
+  return reason === 'by hand' ? `started by ${by}` : `started by ${by}, reason: ${reason}`
+}
+
 export function targetOf(request: PowerRequest): { host?: string } {
   return request.target === '*' ? {} : { host: request.target }
 }

@@ -4,7 +4,7 @@ import type { UnresponsiveHosts } from '../guards/guard.ts'
 import { BLOCKED_BECAUSE } from '../guards/reasons.ts'
 import { unresponsiveHosts } from '../guards/storm.ts'
 import { count, list, spell } from '../phrase.ts'
-import { hostOf, operationOn } from '../power/arbiter.ts'
+import { hostOf, operationOn, outletsAre } from '../power/arbiter.ts'
 import type { Evidence, Verdict } from '../state/features/evidence.ts'
 import { outletList, type PowerOperation } from '../state/features/power.ts'
 import { recordOf, roundOf } from '../state/initial.ts'
@@ -90,18 +90,17 @@ function whatNext(state: State, host: HostPolicy, now: At): Explanation['next'] 
 
 function nextOfOperation(operation: PowerOperation, now: At): Explanation['next'] {
   const outlets = outletList(operation.legs)
-  const are = operation.legs.length === 1 ? 'is' : 'are'
   switch (operation.barrier) {
     case 'checking':
       return {
-        sentence: `Power operation ${operation.id}: the host and ${outlets} are checked once more before anything is switched.`,
+        sentence: `${operation.target} and ${outlets} are being checked once more before anything is switched.`,
       }
     case 'all-off':
-      return { sentence: `Power operation ${operation.id}: ${outlets} ${are} being turned off.` }
+      return { sentence: `${outletsAre(operation)} being turned off.` }
     case 'holding': {
       const at = operation.allOffAt === undefined ? now : later(operation.allOffAt, operation.holdMs)
       return {
-        sentence: `Power operation ${operation.id}: ${outlets} ${are} off and will be turned on when the hold ends.`,
+        sentence: `${outletsAre(operation)} off and will be turned back on.`,
         at,
       }
     }
@@ -109,7 +108,7 @@ function nextOfOperation(operation: PowerOperation, now: At): Explanation['next'
     case 'stuck': {
       const error = operation.legs.find(({ lastError }) => lastError !== undefined)?.lastError
       const trouble = error === undefined ? '' : ` Last error: ${error.sentence}`
-      return { sentence: `Power operation ${operation.id}: ${outlets} ${are} being turned on.${trouble}` }
+      return { sentence: `${outletsAre(operation)} being turned on.${trouble}` }
     }
   }
 }

@@ -167,7 +167,7 @@ function reachLimit(draft: Draft, host: HostPolicy, refusals: readonly Hold<Guar
     inOutage >= maxCyclesPerOutage
       ? `did not come back after ${count(inOutage, 'power cycle')}`
       : `is down again after ${count(cyclesInADay(draft.state, record, draft.now), 'power cycle')} within a day`
-  const sentence = `${host.name} ${tried}; it is left alone until a person clears the lockout.`
+  const sentence = `${host.name} ${tried}. It will not be power-cycled again until the lockout is cleared.`
   draft.putRecord(host.name, { lockout: { at: draft.now, sentence } })
   draft.report('cycle-limit', sentence, { host: host.name })
   return refusals.map((refusal) => (refusal.code === 'cycle-limit' ? { ...refusal, sentence } : refusal))

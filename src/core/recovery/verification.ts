@@ -20,7 +20,7 @@ export function watchVerification(draft: Draft, host: HostPolicy, now: HostNow):
   if (alive) return conclude(draft, host, verifying)
   if (reached(verifying.until, draft.now)) {
     draft.putRecord(host.name, { verifying: undefined })
-    const sentence = `${host.name} did not come back in its boot grace: the mapping is not proven. Look at the host.`
+    const sentence = `${host.name} did not boot in time, so its outlet mapping could not be verified. Check the host.`
     return draft.report('mapping-unproven', sentence, { host: host.name, intent: verifying.intent })
   }
   if (!verifying.sawSilence && isUnresponsiveSince(now, verifying)) {
@@ -73,7 +73,7 @@ function conclude(draft: Draft, host: HostPolicy, verifying: Verifying): void {
   if (boot === 'old') {
     return suspectMapping(draft, host.name, `${host.name} kept running while its outlet was off.`)
   }
-  const sentence = `${host.name} answers, but was not seen to go down while its outlet was off: nothing is proven. Try again.`
+  const sentence = `${host.name} is responding, but was not seen to go down while its outlet was off, so the mapping could not be verified. Try again.`
   draft.report('mapping-unproven', sentence, about)
 }
 

@@ -18,9 +18,13 @@ type Taken = { readonly ok: boolean; readonly code: string; readonly sentence: s
 export function takeUpdateOrder(draft: Draft, order: UpdateOrder): void {
   const { ok, code, sentence } = take(draft, order)
   if (!ok) {
-    draft.report('order-refused', `${order.by} asked for updates ${order.order}: refused. ${sentence}`, {
-      guards: [code],
-    })
+    draft.report(
+      'order-refused',
+      `The request from ${order.by} to ${order.order} the update was refused. ${sentence}`,
+      {
+        guards: [code],
+      },
+    )
   }
   answer(draft, ok, code, sentence)
 }

@@ -28,7 +28,10 @@ export function placeGuests(policy: UpdatesPolicy, scene: Scene, reboots: boolea
     const mobility = scene.mobility[guest.guest]
     if (mobility?.ok !== true) {
       const why = mobility === undefined ? 'Proxmox did not list it as running' : clause(mobility.sentence)
-      objections.push({ code: 'guest-unknown', sentence: `Where ${guest.name} can go is not known: ${why}.` })
+      objections.push({
+        code: 'guest-unknown',
+        sentence: `The migration targets of ${guest.name} could not be determined: ${why}.`,
+      })
       continue
     }
     const others = site.nodes.filter((other) => other.node !== node.node)
@@ -127,7 +130,11 @@ function unmoved(policy: UpdatesPolicy, scene: Scene, guest: UpdateGuest, why: s
   if (!reboots && !guest.ha) return placement(guest, 'stay', `keeps running, since there is no reboot and ${why}`)
   const comesBack = guest.onboot && !guest.ha
   if (guest.runsWatchdog && !comesBack) {
-    return placement(guest, 'blocked', `runs the watchdog and cannot move: ${why}. Have it start at boot, without HA`)
+    return placement(
+      guest,
+      'blocked',
+      `runs the watchdog and cannot move: ${why}. Enable onboot for it, and remove it from HA`,
+    )
   }
   if (!guest.runsWatchdog && policy.unmovableGuests === 'refuse' && shutDownTag(policy, guest) === undefined) {
     const tag = policy.shutDownTags[0] === undefined ? '' : `tag it ${policy.shutDownTags[0]} or `

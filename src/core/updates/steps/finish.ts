@@ -33,7 +33,7 @@ export function observeCanary(edit: RunEdit, scene: FullScene): void {
   if (edit.host.observedBootId === undefined) edit.setHost({ observedBootId })
   if (edit.isHeldBy(serviceObjections(scene))) return
   if (edit.sinceMs(since) >= pauseMs) finishHost(edit)
-  else edit.rest('canary', `The canary ${host} is observed for ${spell(pauseMs)}.`)
+  else edit.rest('canary', `The canary ${host} is being observed for ${spell(pauseMs)}.`)
 }
 
 /** Finishes a host that is back in service. A deferred problem stops the run now, even after its last host. */

@@ -162,7 +162,7 @@ function noteOn(edit: OutageEdit, host: HostProgress): void {
     learn(edit.draft, learnedBoot(host.host), elapsedMs(host.wayAt, edit.now))
   }
   edit.setHost(host.host, { step: 'on', since: edit.now, onAt: edit.now, ask: NO_ATTEMPT })
-  edit.report('power-node-back', `${host.host} is alive again.`, { host: host.host })
+  edit.report('power-node-back', `${host.host} is back online.`, { host: host.host })
 }
 
 function nextWay(edit: OutageEdit, host: HostProgress): void {

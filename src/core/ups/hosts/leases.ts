@@ -19,7 +19,7 @@ export function renewLeases(edit: OutageEdit): void {
       if (lease !== undefined) draft.put('claims', lease.id, undefined)
       continue
     }
-    const reason = `the power failure ${outage.id} is not over`
+    const reason = 'a power failure is in progress'
     holdLease(draft, lease, { target: host.host, purpose: 'ups', by: 'ups', reason, blocks: BLOCKS })
   }
 }
