@@ -18,7 +18,7 @@ test('maintenance holds the guests of that host, and a host update holds all', (
   const order = { order: 'maintenance', host: 'pve2', forMs: 60_000, reason: 'a disk', by: 'cli:anna' } as const
   const { state } = decide(calm(), { kind: 'operator', order }, NOON)
   expect(patchingHeld(state, 'pve1')).toBeUndefined()
-  expect(patchingHeld(state, 'pve2')).toBe('pve2 was put in maintenance by cli:anna: a disk.')
+  expect(patchingHeld(state, 'pve2')).toBe('pve2 is in maintenance (started by cli:anna, reason: a disk).')
   const update = { ...Object.values(state.claims)[0], purpose: 'update' } as PowerRequest
   expect(patchingHeld({ ...state, claims: { update } }, 'pve1')).toContain('is being updated')
 })
