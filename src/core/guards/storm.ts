@@ -65,11 +65,11 @@ function storm(situation: Situation): string | undefined {
 
 /** The message is built once and shared by all dead hosts of a cluster. */
 const refusalOf = memoized((counted: Unresponsive) => ({
-  sentence: `${tooMany(counted)}: a shared cause, such as the network, is likely.`,
+  sentence: `${tooMany(counted)}. A shared cause, such as the network, is likely.`,
 }))
 
 function tooMany({ names, limit }: Unresponsive): string {
-  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), which exceeds the limit of ${limit}`
+  return `${names.length} hosts are not responding (${list(names.slice(0, 6))}), and the limit is ${limit}`
 }
 
 /** After a long storm with healthy reference targets and mains power, a single dead host is power-cycled as a test. */
