@@ -1,6 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { METRICS } from '../../src/http/metrics/table.ts'
 import { runChild } from '../../src/process/run-child.ts'
@@ -16,7 +17,7 @@ const rules = blocks.filter((block) => block.includes('groups:'))
 
 describe('docs/prometheus-setup.md', () => {
   it('the Prometheus guide contains the examples that these tests check', () => {
-    expect([configurations.length, rules.length]).toEqual([3, 1])
+    expect([configurations.length, rules.length]).toEqual([2, 1])
   })
 
   it('the Prometheus guide mentions only metrics that exist', async () => {
@@ -35,6 +36,23 @@ describe('docs/prometheus-setup.md', () => {
 const missing = missingPeers('promtool')
 if (missing !== undefined) console.warn(`skipped: promtool on docs/prometheus-setup.md, because ${missing}`)
 
+function promtool(args: readonly string[]) {
+  const found = peer('promtool')
+  return runChild({ command: 'path' in found ? found.path : 'promtool', args, timeoutMs: 30_000 })
+}
+
+it.skipIf(missing !== undefined)(
+  'promtool accepts the shipped prometheus.yml, which loads every rule file',
+  async () => {
+    const folder = fileURLToPath(new URL('../../deploy/prometheus/', import.meta.url))
+    const checked = await promtool(['check', 'config', '--lint-fatal', join(folder, 'prometheus.yml')])
+    expect(checked.end, checked.stdout + checked.stderr).toEqual({ kind: 'exited', exitCode: 0 })
+    const ruleFiles = readdirSync(folder).filter((name) => /^rules[^.]*\.yml$/.test(name))
+    expect(ruleFiles).toContain('rules.yml')
+    for (const name of ruleFiles) expect(checked.stdout).toContain(`Checking ${join(folder, name)}`)
+  },
+)
+
 describe.skipIf(missing !== undefined)('promtool takes from docs/prometheus-setup.md', () => {
   let folder = ''
   beforeAll(() => {
@@ -48,14 +66,9 @@ describe.skipIf(missing !== undefined)('promtool takes from docs/prometheus-setu
   ])('promtool accepts %s from the Prometheus guide', async (_, text, kind) => {
     const file = join(folder, 'file.yml')
     writeFileSync(file, text)
-    const promtool = peer('promtool')
     const args =
       kind === 'config' ? ['check', 'config', '--syntax-only', file] : ['check', 'rules', '--lint-fatal', file]
-    const checked = await runChild({
-      command: 'path' in promtool ? promtool.path : 'promtool',
-      args,
-      timeoutMs: 30_000,
-    })
+    const checked = await promtool(args)
     expect(checked.end, checked.stdout + checked.stderr).toEqual({ kind: 'exited', exitCode: 0 })
   })
 })
