@@ -66,7 +66,7 @@ const diskFull = () => edited((draft) => draft.putRound({ storeOk: false }))
 
 /** A purpose that a situation does not name must be free to act in it. */
 const SITUATIONS: [string, () => State, Expected, Target?][] = [
-  ['all is calm', calm, {}],
+  ['everything is healthy', calm, {}],
   ['another instance leads', follower, allBut('not-leader', 'patching')],
   ['the disk is full', diskFull, allBut('store-unavailable', 'missed-start', 'patching', 'arm-ha', 'order')],
   ['the disk has filled up since the action was stored', diskFull, {}, { ...PVE2, stored: true }],
@@ -154,7 +154,7 @@ describe.each(SITUATIONS)('if %s', (_, stateOf, expected, target = PVE2) => {
   })
 })
 
-test('every rule in every cell of the table holds in one of the situations', () => {
+test('every rule in every cell of the table of holds applies in at least one situation', () => {
   const scenes = SITUATIONS.map(([, stateOf, , target = PVE2]) => ({ state: stateOf(), target }))
   const untested = PURPOSES.flatMap((purpose) =>
     HOLD_REASONS.flatMap((reason) =>

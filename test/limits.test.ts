@@ -38,17 +38,17 @@ function titlesIn(file: string): readonly string[] {
   return [...read(file).matchAll(tests)].map(([, , title = '']) => title)
 }
 
-describe('the page of limits', () => {
+describe('docs/limits.md', () => {
   const rows = (read('docs/limits.md').split('\n## What it takes')[0] ?? '')
     .split('\n')
     .filter((line) => line.startsWith('| ') && !/^\| (?:what|---) \|/.test(line))
     .map((line) => line.split('|').map((cell) => cell.trim()))
 
-  it('has exactly the rows of limits/rows.ts', () => {
+  it('docs/limits.md has exactly the rows of limits/rows.ts', () => {
     expect(rows.map(([, what]) => what).sort()).toEqual(Object.keys(ROWS).sort())
   })
 
-  it.each(Object.entries(ROWS))('has a test for %s', (_, { tests }) => {
+  it.each(Object.entries(ROWS))('the limit on %s has a test', (_, { tests }) => {
     expect(tests).not.toEqual([])
     for (const { file, title } of tests.map(fileAndTitle)) expect(titlesIn(file), file).toContain(title)
   })
@@ -56,12 +56,12 @@ describe('the page of limits', () => {
   const inCode = Object.entries(ROWS).flatMap(([what, { constants }]) =>
     constants ? [[what, constants] as const] : [],
   )
-  it.each(inCode)('has the limit of %s as it is in the code', (what, constants) => {
+  it.each(inCode)('the documented limit on %s matches the code', (what, constants) => {
     const limit = rows.find(([, first]) => first === what)?.[2] ?? ''
     for (const each of constants) expect(numbersIn(limit), each).toContain(constant(each))
   })
 
-  it('says of each what happens beyond it', () => {
+  it('every documented limit says what happens when it is exceeded', () => {
     expect(rows.filter((cells) => cells.length !== 6 || cells[3] === '')).toEqual([])
   })
 })

@@ -20,25 +20,25 @@ const readable = files.filter((path) =>
 const own = (path: string) => !path.startsWith('test/tidy')
 
 describe.skipIf(reason)('files and folders', () => {
-  test('nothing is named after no idea', () => {
+  test('no file or folder has a vague name such as utils or helpers', () => {
     const vague = /(?:^|[/.-])(?:utils?|helpers?|common|managers?|misc)(?:[/.-]|$)/i
     expect(files.filter((path) => vague.test(path))).toEqual([])
   })
 
-  test('nothing is left over', () => {
+  test('the code has no leftover markers or focused tests', () => {
     expect(places(code.filter(own), /\b(?:TODO|FIXME|XXX)\b|(?<!') not implemented/)).toEqual([])
     expect(places(code.filter(own), /\b(?:test|it|describe|suite)\.only\b/)).toEqual([])
   })
 
-  test('nothing reveals where it was made', () => {
+  test('no file contains a path or registry address of a developer’s machine', () => {
     const machine =
       /(?<![\w.])\/(?:work|root|home\/\w+)\/|https?:\/\/[\w.-]*(?:npmjs|npmmirror|artifactory|verdaccio)[\w.-]*/
     expect(places(readable.filter(own), machine)).toEqual([])
   })
 })
 
-describe.skipIf(reason)('directions', () => {
-  test('imports go only where the design lets them', () => {
+describe.skipIf(reason)('import directions', () => {
+  test('every import follows the allowed directions', () => {
     const wrong = sources.flatMap((path) =>
       importsOf(text(path)).flatMap((specifier) => {
         const why = forbidden(path, specifier)
@@ -49,7 +49,7 @@ describe.skipIf(reason)('directions', () => {
   })
 })
 
-describe('the rule of directions', () => {
+describe('the import rules', () => {
   test.each([
     ['src/core/a/b.ts', '../../ports/clock.ts'],
     ['src/core/a.ts', 'zod'],
@@ -116,14 +116,14 @@ describe('the rule of directions', () => {
     expect(forbidden(path, specifier)).toBeUndefined()
   })
 
-  test('sees every form of import', () => {
+  test('the import scanner recognizes every form of import', () => {
     const source = `import 'a'\nimport type { X } from "b"\nexport * from 'c'\nimport {\n  d,\n} from 'd'
       const e = await import('e')\n// import 'f'\n/** from 'g' */\nconst text = "from 'h'"`
     expect(importsOf(source).sort()).toEqual(['a', 'b', 'c', 'd', 'e'])
   })
 })
 
-describe.skipIf(reason)('words about it', () => {
+describe.skipIf(reason)('documentation', () => {
   const architecture = files.includes('ARCHITECTURE.md') ? text('ARCHITECTURE.md') : undefined
 
   test('ARCHITECTURE.md gives the reason for each dependency and the place of each folder', (context) => {
@@ -145,7 +145,7 @@ describe.skipIf(reason)('words about it', () => {
     expect(orphans).toEqual([])
   })
 
-  test('no link leads nowhere', () => {
+  test('no link in the documentation is broken', () => {
     const broken = prose.flatMap((path) =>
       links(path)
         .filter((target) => !existsSync(join(root, target)))
@@ -160,12 +160,12 @@ describe('dependencies', () => {
   const locked: [string, Locked][] = Object.entries(JSON.parse(text('package-lock.json')).packages)
   const runtime = locked.filter(([path, { dev }]) => path !== '' && !dev)
 
-  test(`are at most ${MAX_RUNTIME_PACKAGES} at run time, and none runs a script when it is installed`, () => {
+  test(`there are at most ${MAX_RUNTIME_PACKAGES} runtime dependencies, and none has an install script`, () => {
     expect(runtime.length).toBeLessThanOrEqual(MAX_RUNTIME_PACKAGES)
     expect(runtime.filter(([, { hasInstallScript }]) => hasInstallScript)).toEqual([])
   })
 
-  test('are locked without the address of a registry', () => {
+  test('the lock file contains no registry address', () => {
     expect(locked.filter(([, { resolved }]) => resolved !== undefined)).toEqual([])
   })
 })

@@ -8,7 +8,7 @@ import { openSite } from './site/lab-site.ts'
 
 const PAUSE = { order: 'pause', target: '*', reason: 'new cables' }
 
-test('accounts are managed before the first start and while it runs, and a session outlives a restart', async (context) => {
+test('accounts can be managed before the first start and while the daemon runs, and a session survives a restart', async (context) => {
   const site = await openSite(context)
   const command = (line: string, input = '') =>
     new CommandLine(['--config', site.configurationFile, ...line.split(' ')], {}, input).ended
@@ -47,7 +47,7 @@ test('accounts are managed before the first start and while it runs, and a sessi
   for (const secret of [PASSWORD, token]) expect(daemon.output).not.toContain(secret)
 })
 
-test('logins cost nothing until they are used, and a thousand wrong passwords cost no round', async (context) => {
+test('logins cost nothing until they are used, and a thousand wrong passwords do not delay a probe round', async (context) => {
   const site = await openSite(context)
   const list = join(site.directory, 'modules')
   const stalls = join(site.directory, 'stalls')

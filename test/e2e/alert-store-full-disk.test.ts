@@ -22,7 +22,7 @@ const reason = whyNot()
 if (reason !== undefined) console.warn(`skipped: alerts on a full disk: ${reason}`)
 
 describe.skipIf(reason !== undefined)('alerts that come in while the disk is full', () => {
-  test('are refused with a reason, whole groups of them, and accepted again when there is room', () => {
+  test('on a full disk, groups of alerts are rejected whole with a reason, and accepted again once there is space', () => {
     const program = join(import.meta.dirname, 'alert-store-full-disk-program.ts')
     const child = onSmallDisk(`"${process.execPath}" "${program}" "$0"`)
     expect(child.stderr?.toString()).toBe('')

@@ -67,7 +67,7 @@ function all<T extends { readonly id: number }>(
 }
 
 test(
-  `SIGKILL ${KILLS} times under load: no acknowledged alert is lost, none is there twice, nothing is half there`,
+  `after ${KILLS} SIGKILLs under load, no acknowledged alert is lost, duplicated or partly written`,
   async () => {
     for (let round = 0; round < KILLS; round += 1) {
       const state = join(directory, `${Math.floor(round / LIVES)}`)

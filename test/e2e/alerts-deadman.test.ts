@@ -23,7 +23,7 @@ async function stateOf(daemon: Awaited<ReturnType<AlertSite['start']>>, name: st
   return (JSON.parse(text) as { heartbeatsIn: Expected[] }).heartbeatsIn.find((each) => each.name === name)?.state
 }
 
-test('a watchdog that stops responding is paged for by the one outside, and its return is reported', async (context) => {
+test('an external watchdog pages when the watched one stops responding, and reports its return', async (context) => {
   const { watched, watcher } = await watching(context)
   const outside = await watcher.start()
   const inside = await watched.start()
@@ -37,7 +37,7 @@ test('a watchdog that stops responding is paged for by the one outside, and its 
   await watcher.arrives((arrival) => arrival.status === 'resolved' && missing(arrival), 'its end')
 })
 
-test('one that says of itself that it is ill is paged for with its reasons', async (context) => {
+test('an external watchdog pages with the reasons when the watched one reports itself unhealthy', async (context) => {
   const watcher = await openAlertSite(context)
   watcher.configure({ deadman: { expect: [{ name: 'home' }] } })
   await watcher.start()
@@ -50,7 +50,7 @@ test('one that says of itself that it is ill is paged for with its reasons', asy
   await watcher.arrives(({ status }) => status === 'resolved', 'its end')
 })
 
-test('Alertmanager’s Watchdog is a sign of life, and notifies nobody', async (context) => {
+test('Alertmanager’s Watchdog alert counts as a heartbeat and sends no notification', async (context) => {
   const watcher = await openAlertSite(context)
   watcher.configure({ deadman: { expect: [{ name: 'alertmanager', alert: ['alertname=Watchdog'] }] } })
   const daemon = await watcher.start()
@@ -64,7 +64,7 @@ test('Alertmanager’s Watchdog is a sign of life, and notifies nobody', async (
   expect(reported).not.toContain('Watchdog')
 })
 
-test('an address of the site that does not answer from outside pages', async (context) => {
+test('an external watchdog pages when an address of the site does not respond', async (context) => {
   const watcher = await openAlertSite(context)
   watcher.configure({
     rounds: { interval: '500ms', failureThreshold: 2 },

@@ -47,7 +47,7 @@ function arrivedNumbers(site: AlertSite): Map<number, number> {
   return times
 }
 
-test(`killed ${KILLS} times under load: every acknowledged alert of ${ALERTS} arrives`, async (context) => {
+test(`all ${ALERTS} acknowledged alerts are delivered although the daemon is killed ${KILLS} times under load`, async (context) => {
   const site = await openAlertSite(context)
   const random = seededRandom(20_261_126)
   let daemon: DaemonProcess = await site.start()

@@ -31,7 +31,7 @@ async function droppedBy(site: AlertSite, daemon: Awaited<ReturnType<AlertSite['
   })
 }
 
-test('A delivers, and B drops its copy once A confirms that', async (context) => {
+test('relay B drops its copy of an alert once relay A confirms the delivery', async (context) => {
   const { a, b } = await relays(context)
   await a.start()
   const second = await b.start()
@@ -40,7 +40,7 @@ test('A delivers, and B drops its copy once A confirms that', async (context) =>
   expect(await droppedBy(b, second)).toBe(true)
 })
 
-test('A is dead before it could take the alert: B delivers', async (context) => {
+test('relay B delivers an alert if relay A died before receiving it', async (context) => {
   const { a, b } = await relays(context)
   const first = await a.start()
   await b.start()
@@ -50,7 +50,7 @@ test('A is dead before it could take the alert: B delivers', async (context) => 
   expect(has(a)).toBe(false)
 })
 
-test('A took the alert and died before it delivered: B delivers', async (context) => {
+test('relay B delivers an alert if relay A received it and died before delivering it', async (context) => {
   const { a, b } = await relays(context)
   a.sink.mode = 'hang'
   const first = await a.start()
@@ -62,7 +62,7 @@ test('A took the alert and died before it delivered: B delivers', async (context
   expect(has(a)).toBe(false)
 })
 
-test('A lives and its channel is dead: B delivers, and A does too when its channel is back', async (context) => {
+test('relay B delivers an alert while the channel of relay A is down, and A delivers it too once the channel is back', async (context) => {
   const { a, b } = await relays(context)
   a.sink.mode = 'error'
   await a.start()
@@ -71,7 +71,7 @@ test('A lives and its channel is dead: B delivers, and A does too when its chann
   await b.arrives(isIt, 'the alert at B')
 })
 
-test('A delivered and died before B asked: B cannot know, and delivers as well', async (context) => {
+test('relay B delivers a duplicate if relay A delivered the alert and died before B asked', async (context) => {
   const { a, b } = await relays(context)
   const first = await a.start()
   await b.start()
@@ -81,7 +81,7 @@ test('A delivered and died before B asked: B cannot know, and delivers as well',
   await b.arrives(isIt, 'the alert at B')
 })
 
-test('A knows another secret: B is not answered, and delivers', async (context) => {
+test('relay B delivers an alert if relay A has a different secret and rejects its query', async (context) => {
   const { a, b } = await relays(context)
   a.configure({ relay: { token: a.secret('relay-token', 'another'), peer: b.url, wait: '0s' } })
   await a.start()
@@ -91,7 +91,7 @@ test('A knows another secret: B is not answered, and delivers', async (context) 
   expect(second.output).not.toContain('known-to-both')
 })
 
-test('B is killed while it waits, and delivers after its restart where A is dead', async (context) => {
+test('relay B delivers an alert after being killed and restarted while relay A is down', async (context) => {
   const { a, b } = await relays(context)
   const second = await b.start()
   await b.post('/hooks/alertmanager', PAYLOAD)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { firing, fromAlertmanager, openAlertSite, TOKEN } from './site/alert-site.ts'
 import { until } from './site/until.ts'
 
-test('an alert that came in by a hook arrives, and a resolved one after it', async (context) => {
+test('an alert received by a webhook is delivered, followed by its resolution', async (context) => {
   const site = await openAlertSite(context)
   const daemon = await site.start()
   const alert = firing('DiskFull', { host: 'nas' })
@@ -19,7 +19,7 @@ test('an alert that came in by a hook arrives, and a resolved one after it', asy
   expect(daemon.output).not.toContain(TOKEN)
 })
 
-test('what fires and resolves while the channel is down is sent as one message when it is up', async (context) => {
+test('an alert that fires and resolves while the channel is down is sent as one message afterwards', async (context) => {
   const site = await openAlertSite(context)
   site.sink.mode = 'reset'
   const daemon = await site.start()
@@ -37,7 +37,7 @@ test('what fires and resolves while the channel is down is sent as one message w
   expect(arrived.text).toMatch(/fired 2026-03-01 0\d:10.*, resolved 2026-03-01 0\d:25/)
 })
 
-test('nobody without the token is heard, and nobody learns more than that', async (context) => {
+test('a request without the token is rejected, and the response reveals nothing else', async (context) => {
   const site = await openAlertSite(context)
   const daemon = await site.start()
   const answer = await site.post('/hooks/alertmanager', fromAlertmanager([firing('X')]), 'a-guess')
@@ -48,7 +48,7 @@ test('nobody without the token is heard, and nobody learns more than that', asyn
   )
 })
 
-test('the health says what was proved, and a drill goes through every channel', async (context) => {
+test('the health report shows what has been verified, and a drill is sent through every channel', async (context) => {
   const site = await openAlertSite(context)
   const daemon = await site.start()
   const { text } = await daemon.ask('POST', '/api/v1/alerting/drill', {})

@@ -22,29 +22,32 @@ describe.concurrent('a wall clock that jumps', () => {
     ['back to 1970', -YEARS_MS],
     ['fifty years ahead', YEARS_MS],
     ['an hour ahead', 3_600_000],
-  ] as const)('%s during the hold: the outlet is on when the hold ends, not before', async ([, jumpMs], context) => {
-    const site = await openSite(context)
-    const clock = new JumpingClock()
-    const daemon = await InProcess.start(site, clock)
-    context.onTestFinished(() => daemon.stop())
-    await daemon.seesAllUp()
-    await site.lab.act({ kind: 'hang', host: 'pve2' })
-    await daemon.reports('outlets-off')
-    clock.offsetMs = jumpMs
-    await daemon.reports('outlets-turning-on')
-    await daemon.reports('cycle-done')
-    const [off, on] = site.lab.state().switchings
-    expect([off, on]).toMatchObject([
-      { outlet: 1, on: false },
-      { outlet: 1, on: true },
-    ])
-    expect((on?.atMs ?? 0) - (off?.atMs ?? 0)).toBeGreaterThanOrEqual(site.here(HOLD_MS))
-    await daemon.seesAllUp()
-    expect(site.lab.state().cuts).toHaveLength(1)
-    expect(site.marks()).toEqual([])
-  })
+  ] as const)(
+    'if the wall clock jumps %s during the off hold, the outlet is turned on when the hold ends and not before',
+    async ([, jumpMs], context) => {
+      const site = await openSite(context)
+      const clock = new JumpingClock()
+      const daemon = await InProcess.start(site, clock)
+      context.onTestFinished(() => daemon.stop())
+      await daemon.seesAllUp()
+      await site.lab.act({ kind: 'hang', host: 'pve2' })
+      await daemon.reports('outlets-off')
+      clock.offsetMs = jumpMs
+      await daemon.reports('outlets-turning-on')
+      await daemon.reports('cycle-done')
+      const [off, on] = site.lab.state().switchings
+      expect([off, on]).toMatchObject([
+        { outlet: 1, on: false },
+        { outlet: 1, on: true },
+      ])
+      expect((on?.atMs ?? 0) - (off?.atMs ?? 0)).toBeGreaterThanOrEqual(site.here(HOLD_MS))
+      await daemon.seesAllUp()
+      expect(site.lab.state().cuts).toHaveLength(1)
+      expect(site.marks()).toEqual([])
+    },
+  )
 
-  test('before the verdict: ahead voids what was seen and restarts the grace, back changes nothing', async (context) => {
+  test('before the verdict, a forward clock jump discards observations and restarts the grace, and a backward one changes nothing', async (context) => {
     const site = await openSite(context)
     const clock = new JumpingClock()
     const daemon = await InProcess.start(site, clock)
@@ -61,7 +64,7 @@ describe.concurrent('a wall clock that jumps', () => {
     expect(daemon.reported.filter(anHour)).toHaveLength(1)
   })
 
-  test('a machine that restarts in 1970 in mid-cycle: the hold never lasts longer than from the start', async (context) => {
+  test('if the machine restarts in 1970 in mid-cycle, the outlet stays off for at most one full hold after the start', async (context) => {
     const site = await openSite(context)
     const first = await InProcess.start(site, new SystemClock())
     await first.seesAllUp()

@@ -6,8 +6,8 @@ import { peer } from '../peers/find-peer.ts'
 import { type LabSite, openSite } from './site/lab-site.ts'
 import { until } from './site/until.ts'
 
-describe.concurrent('places that are taken', () => {
-  test('two daemons on one state: the second says who has it and exits, the first is not disturbed', async (context) => {
+describe.concurrent('resources that are already in use', () => {
+  test('a second daemon on the same state directory names the owner and exits, without disturbing the first', async (context) => {
     const site = await openSite(context)
     const first = await site.startWatching()
     const before = await first.status()
@@ -23,7 +23,7 @@ describe.concurrent('places that are taken', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('a port in use: it watches and acts all the same, says so, and serves once the port is free', async (context) => {
+  test('if its port is in use, the daemon reports that, keeps monitoring and acting, and serves once the port is free', async (context) => {
     const site = await openSite(context)
     const squatter = createServer().listen(8000, site.address)
     context.onTestFinished(() => void squatter.close())
@@ -67,7 +67,7 @@ function program(file: string, lines: string): void {
 }
 
 describe.concurrent('fping', () => {
-  test('missing, and ping too: reported once, no OFF, no crash; there again, it is used', async (context) => {
+  test('if fping and ping are both missing, that is reported once, nothing is cut, and fping is used once it is back', async (context) => {
     const { site, path, fping } = await byIcmp(context, 2_500)
     const daemon = site.start({ env: { PATH: path } })
     expect((await daemon.reports('probe-broken')).sentence).toMatch(
@@ -90,21 +90,24 @@ describe.concurrent('fping', () => {
   test.for([
     ['dies at once', 'kill -9 $$'],
     ['fails', 'echo "fping: can\'t create socket (must run as root?)" >&2; exit 4'],
-    ['says something odd', 'while :; do echo "what is this"; sleep 0.01; done'],
+    ['prints unexpected output', 'while :; do echo "what is this"; sleep 0.01; done'],
     ['never ends', 'exec sleep 1000'],
-  ] as const)('that %s: reported, no OFF, and no process is left behind', async ([, lines], context) => {
-    const { site, path, fping } = await byIcmp(context)
-    const pids = join(site.directory, 'pids')
-    program(fping, `echo $$ >> "${pids}"\n${lines}`)
-    const daemon = site.start({ env: { PATH: path } })
-    expect((await daemon.reports('probe-broken')).sentence).toMatch(/icmp is not working/)
-    await site.lab.act({ kind: 'hang', host: 'pve1' })
-    await daemon.sees(({ round }) => round.number > 5, 'more rounds')
-    expect(site.lab.state().switchings).toEqual([])
-    expect(await daemon.stop()).toEqual({ code: 0, signal: null })
-    const left = () => readFileSync(pids, 'utf8').trim().split('\n').filter(lives)
-    expect(await until(() => left().length === 0)).toBe(true)
-  })
+  ] as const)(
+    'an fping that %s is reported, causes no OFF, and leaves no process behind',
+    async ([, lines], context) => {
+      const { site, path, fping } = await byIcmp(context)
+      const pids = join(site.directory, 'pids')
+      program(fping, `echo $$ >> "${pids}"\n${lines}`)
+      const daemon = site.start({ env: { PATH: path } })
+      expect((await daemon.reports('probe-broken')).sentence).toMatch(/icmp is not working/)
+      await site.lab.act({ kind: 'hang', host: 'pve1' })
+      await daemon.sees(({ round }) => round.number > 5, 'more rounds')
+      expect(site.lab.state().switchings).toEqual([])
+      expect(await daemon.stop()).toEqual({ code: 0, signal: null })
+      const left = () => readFileSync(pids, 'utf8').trim().split('\n').filter(lives)
+      expect(await until(() => left().length === 0)).toBe(true)
+    },
+  )
 })
 
 function lives(pid: string): boolean {
@@ -116,8 +119,8 @@ function lives(pid: string): boolean {
   }
 }
 
-describe.concurrent('a configuration that is not enough', () => {
-  test('no hosts, an unreadable file, half of the environment: 78 and a sentence, each', async (context) => {
+describe.concurrent('an incomplete configuration', () => {
+  test('no hosts, an unreadable file or an incomplete environment each cause exit code 78 and an explanation', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({ ...configuration, hosts: [] }))
     const none = site.start()
@@ -136,7 +139,7 @@ describe.concurrent('a configuration that is not enough', () => {
     for (const { stdout } of [none, missing, partial]) expect(stdout).toBe('')
   })
 
-  test('the environment of the original deployment alone is enough', async (context) => {
+  test('the environment variables of the original deployment are a sufficient configuration', async (context) => {
     const site = await openSite(context)
     const { strips, hosts } = site.lab.state()
     const daemon = site.start({

@@ -42,7 +42,7 @@ const healthIs = (daemon: DaemonProcess, status: number) =>
   until(async () => (await daemon.get('/healthz')).status === status)
 
 describe.skipIf(reason !== undefined)('a full disk', () => {
-  test.concurrent('no cycle begins, and says why; what is off comes on all the same; with room again it is healthy', async (context) => {
+  test.concurrent('on a full disk no cycle starts and the reason is reported, outlets are still turned on, and freeing space restores health', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching({ wrapper: onSmallDisk(site.stateDirectory), ownMounts: true })
     fill(daemon)
@@ -77,7 +77,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
   })
 
-  test.concurrent('a pause is still stored, in the file that was set aside for it', async (context) => {
+  test.concurrent('on a full disk a pause is still stored, in the file reserved for it', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching({ wrapper: onSmallDisk(site.stateDirectory), ownMounts: true })
     fill(daemon)
@@ -88,7 +88,7 @@ describe.skipIf(reason !== undefined)('a full disk', () => {
     expect((await daemon.get('/healthz')).status).toBe(503)
   })
 
-  test.concurrent('full at the start: it watches, says so, and begins nothing', async (context) => {
+  test.concurrent('a daemon that starts on a full disk monitors hosts, reports the problem, and starts no cycle', async (context) => {
     const site = await openSite(context)
     const full = [
       ...onSmallDisk(site.stateDirectory),

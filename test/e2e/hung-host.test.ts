@@ -3,7 +3,7 @@ import { HOLD_MS, openSite } from './site/lab-site.ts'
 import { metric, orderly, story, switchings } from './site/observations.ts'
 import { until } from './site/until.ts'
 
-test('the real program finds a hung host dead, cycles it and sees it alive again, over real sockets', async (context) => {
+test('the daemon detects a hung host, power-cycles it and sees it recover, over real sockets', async (context) => {
   const site = await openSite(context)
   const daemon = await site.startWatching()
   for (const path of ['/healthz', '/readyz']) {

@@ -98,7 +98,7 @@ function behaved({ lab }: Bench): void {
 }
 
 describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
-  test('identifies, reads, switches one outlet, arms and disarms its timer', async (context) => {
+  test('the driver identifies and reads the strip, switches one outlet, and arms and disarms its timer', async (context) => {
     const on = await bench(context, { transport })
     const { device, lab } = on
     expect(await device.identify(never())).toMatchObject({
@@ -129,10 +129,10 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
   test.for<[string, Parameters<Bench['strip']['set']>[0]]>([
     ['two-digit child ids', { twoDigitChildIds: true }],
     ['small fragments', { fragmentAnswers: true }],
-    ['a connection for each answer', { closesConnections: true }],
+    ['a new connection for each response', { closesConnections: true }],
     ['slowness', { slowMs: 150 }],
     [
-      'all of that, and sessions that die',
+      'all quirks together, and sessions that die',
       {
         twoDigitChildIds: true,
         fragmentAnswers: true,
@@ -142,7 +142,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
       },
     ],
     ['sessions that last a second', { sessionTimeoutSeconds: 1 }],
-  ])('with %s', async ([, faults], context) => {
+  ])('the driver switches an outlet despite %s', async ([, faults], context) => {
     // None of it is a reason to give up, on the slowest of test machines either.
     const on = await bench(context, { transport }, { timeout: '5s' })
     on.strip.set(faults)
@@ -158,18 +158,18 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 
   const oneTime: [string, Mishap][] = [
     ['a command that is lost', { kind: 'lose-command', count: 1 }],
-    ['a command that is lost in silence', { kind: 'lose-command', count: 1, how: 'silence' }],
-    ['an answer that is lost', { kind: 'lose-answer', count: 1 }],
-    ['an answer that is lost in silence', { kind: 'lose-answer', count: 1, how: 'silence' }],
-    ['an answer that comes twice', { kind: 'double-answer', count: 1 }],
-    ['every answer twice', { kind: 'double-answer', count: 9, of: 'any' }],
-    ['a lost look', { kind: 'lose-answer', count: 1, of: 'any' }],
+    ['a command that is lost silently', { kind: 'lose-command', count: 1, how: 'silence' }],
+    ['a response that is lost', { kind: 'lose-answer', count: 1 }],
+    ['a response that is lost silently', { kind: 'lose-answer', count: 1, how: 'silence' }],
+    ['a duplicated response', { kind: 'double-answer', count: 1 }],
+    ['every response duplicated', { kind: 'double-answer', count: 9, of: 'any' }],
+    ['a lost read', { kind: 'lose-answer', count: 1, of: 'any' }],
     ...GARBAGE.map((garbage): [string, Mishap] => [
       `garbage once: ${garbage}`,
       { kind: 'garbage-answer', count: 1, garbage },
     ]),
   ]
-  test.for(oneTime)('survives %s', async ([, mishap], context) => {
+  test.for(oneTime)('the driver turns an outlet off despite this fault: %s', async ([, mishap], context) => {
     const on = await bench(context, { transport })
     on.strip.plan(mishap)
     expect(summaryOf(await turnOff(on, '0'))).toBe('off')
@@ -180,40 +180,40 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
   const lasting: [string, Mishap, string, boolean][] = [
     ['commands are lost', { kind: 'lose-command', count: 9 }, 'unreachable, may have landed', true],
     [
-      'commands are lost in silence',
+      'commands are lost silently',
       { kind: 'lose-command', count: 9, how: 'silence' },
       'timeout, may have landed',
       true,
     ],
-    ['answers are lost', { kind: 'lose-answer', count: 9 }, 'unreachable, may have landed', false],
+    ['responses are lost', { kind: 'lose-answer', count: 9 }, 'unreachable, may have landed', false],
     [
-      'answers are lost in silence',
+      'responses are lost silently',
       { kind: 'lose-answer', count: 9, how: 'silence' },
       'timeout, may have landed',
       false,
     ],
-    ['it acknowledges and does nothing', { kind: 'ack-without-applying', count: 1 }, 'on', true],
+    ['the strip acknowledges commands and does nothing', { kind: 'ack-without-applying', count: 1 }, 'on', true],
     ['it refuses', { kind: 'error-answer', count: 1, errCode: -20, errMsg: 'no' }, 'refused', true],
     [
-      'it has no such child',
+      'the strip has no such child',
       { kind: 'error-answer', count: 1, errCode: -14, errMsg: 'entry not exist' },
       'no-such-outlet',
       true,
     ],
     [
-      'its answers are no JSON',
+      'responses are not JSON',
       { kind: 'garbage-answer', count: 9, garbage: 'not-json' },
       'malformed-answer, may have landed',
       false,
     ],
     [
-      'its answers break off',
+      'responses are truncated',
       { kind: 'garbage-answer', count: 9, garbage: 'truncated' },
       'unreachable, may have landed',
       false,
     ],
   ]
-  test.for(lasting)('reports the truth when %s', async ([, mishap, says, stays], context) => {
+  test.for(lasting)('the driver reports the correct outcome when %s', async ([, mishap, says, stays], context) => {
     const on = await bench(context, { transport })
     on.strip.plan(mishap)
     expect(summaryOf(await turnOff(on, '0'))).toBe(says)
@@ -225,7 +225,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  test('commands that land late, and twice, are seen by the next look', async (context) => {
+  test('the next read shows the effect of commands that are executed late or twice', async (context) => {
     const on = await bench(context, { transport, timeScale: 1000 })
     on.strip.plan({ kind: 'late-command', count: 9, delayMs: 3_000_000 * on.slow })
     expect(summaryOf(await turnOff(on, '0'))).toBe('unreachable, may have landed')
@@ -241,7 +241,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  test('has no meter, or one of floats', async (context) => {
+  test('the driver reads a strip that has no meter, or a meter that reports floats', async (context) => {
     const on = await bench(context, { transport })
     on.strip.set({ meter: 'floats' })
     const floats = await on.device.readAll(never())
@@ -252,7 +252,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  test('has no timers', async (context) => {
+  test('the driver reports that a strip has no timers', async (context) => {
     const on = await bench(context, { transport })
     await on.lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
     const armed = await on.device.arm?.('0', 60, never())
@@ -261,7 +261,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  test('loses the commands for its timer', async (context) => {
+  test('the driver arms the timer although the strip loses timer commands or their replies', async (context) => {
     const on = await bench(context, { transport })
     on.strip.plan({ kind: 'lose-answer', count: 2, of: 'timers' })
     expect(await on.device.arm?.('0', 60, never())).toMatchObject({ ok: true })
@@ -269,7 +269,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  test('vanishes, and comes back', async (context) => {
+  test('the driver fails while the strip is offline, and works again once it is back', async (context) => {
     const on = await bench(context, { transport })
     expect(summaryOf(await on.device.read('0', never()))).toBe('on')
     await on.lab.act({ kind: 'strip-offline', strip: 'strip' })
@@ -280,7 +280,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     behaved(on)
   })
 
-  test('is given up at once', async (context) => {
+  test('an aborted call to the strip returns immediately', async (context) => {
     const on = await bench(context, { transport })
     on.strip.set({ slowMs: 300 })
     const giveUp = new AbortController()
@@ -295,7 +295,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
 })
 
 describe.concurrent('sessions and credentials', () => {
-  test('the strip changes its protocol, both ways and more than once', async (context) => {
+  test('the driver follows a strip that changes its protocol repeatedly, in both directions', async (context) => {
     const on = await bench(context)
     for (const transport of ['legacy-xor', 'klap-v2', 'klap-v1', 'legacy-xor', 'klap-v1', 'klap-v2'] as const) {
       await on.strip.setTransport(transport)
@@ -308,7 +308,7 @@ describe.concurrent('sessions and credentials', () => {
   })
 
   test.for(['klap-v2', 'klap-v1'] as const)(
-    '%s: sessions are forgotten, die after one request, or expire',
+    '%s: the driver copes with sessions that are forgotten, end after one request, or expire',
     async (transport, context) => {
       const on = await bench(context, { transport })
       expect(summaryOf(await turnOff(on, '0'))).toBe('off')
@@ -326,7 +326,7 @@ describe.concurrent('sessions and credentials', () => {
   )
 
   test.for(['klap-v2', 'klap-v1'] as const)(
-    '%s: a throttled handshake is not taken for wrong credentials',
+    '%s: a throttled handshake is not mistaken for wrong credentials',
     async (transport, context) => {
       const on = await bench(context, { transport })
       on.strip.set({ throttledHandshakeMs: 700 })
@@ -352,7 +352,7 @@ describe.concurrent('sessions and credentials', () => {
   )
 
   test.for(['klap-v2', 'klap-v1'] as const)(
-    '%s: a strip that was never bound has its set-up credentials',
+    '%s: a strip that was never bound to an account is reached with its setup credentials',
     async (transport, context) => {
       const on = await bench(
         context,
@@ -364,7 +364,7 @@ describe.concurrent('sessions and credentials', () => {
     },
   )
 
-  test('another strip in its place says who it is', async (context) => {
+  test('a different strip at the same address is identified as different', async (context) => {
     const on = await bench(context)
     expect(summaryOf(await on.device.read('0', never()))).toBe('on')
     const deviceId = 'F'.repeat(40)

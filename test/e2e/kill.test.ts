@@ -138,7 +138,7 @@ const stateFiles = (site: LabSite) => readdirSync(site.stateDirectory).filter((n
 
 describe.concurrent('kill -9', () => {
   test(
-    `${KILLS} times at random moments of an outage: every outlet is on in the end, each host was cut once`,
+    `after ${KILLS} SIGKILLs at random moments of an outage, every outlet is on and each host was cut once`,
     async () => {
       const moments = killMoments(KILLS)
       const share = Math.ceil(KILLS / LANES)
@@ -151,13 +151,13 @@ describe.concurrent('kill -9', () => {
     600_000 + KILLS * 20_000,
   )
 
-  test('and the database deleted: the mark alone brings the outlet back on', async () => {
+  test('after a SIGKILL and the loss of the database, the breadcrumb alone turns the outlet back on', async () => {
     await loses(seededRandom(SEED)() * 1_000, (site) => {
       for (const name of stateFiles(site)) rmSync(join(site.stateDirectory, name))
     })
   })
 
-  test('and the state file damaged: it is kept aside, and the mark brings the outlet back on', async () => {
+  test('after a SIGKILL, a damaged state file is set aside, and the breadcrumb turns the outlet back on', async () => {
     const damage = 'this is not a database'.repeat(999)
     await loses(
       seededRandom(SEED + 1)() * 1_000,

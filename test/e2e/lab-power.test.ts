@@ -48,7 +48,7 @@ test.each([
   ['9.2', {}],
   ['9.1 with its updates', { version: '9.1', disarmsHa: true }],
 ] as const)(
-  'the watchdog of a node is disarmed with Proxmox %s, and that work may begin is reported',
+  'the watchdog of a node is disarmed on Proxmox %s, and an event reports that work may begin',
   async (_, over) => {
     const { clock, watch } = await site(over)
     const events: string[] = []
@@ -71,7 +71,7 @@ test.each([
   },
 )
 
-test('an HA that only ignores its services has let go of them, and not of its watchdogs', async () => {
+test('an HA stack that only ignores its services has released them, but not its watchdogs', async () => {
   const { lab, watch, run } = await site({ version: '8.4' })
   const services = [{ sid: 'vm:100', request: 'started' }]
   expect(await run({ do: 'quiet-ha', cluster: 'home', way: 'ignore', services })).toMatchObject({ outcome: 'done' })
@@ -80,7 +80,7 @@ test('an HA that only ignores its services has let go of them, and not of its wa
   expect(lab.world.clusters[0]?.nodes[0]?.lrm.state).toBe('active')
 })
 
-test('a locked guest is refused with its reason, and Ceph loses the flags of an earlier version', async () => {
+test('shutting down a locked guest fails with the reason, and Ceph flags set by an earlier version are cleared', async () => {
   const { lab, run } = await site({ ceph: true })
   await lab.act({ kind: 'guest-lock', guest: '102', lock: 'snapshot' })
   const stop = { do: 'stop-guest', cluster: 'home', node: 'pve2', guest: 'qemu/102', timeoutMs: 60_000 } as const

@@ -8,7 +8,7 @@ import { homeLabWithUps } from '../../src/lab/world/index.ts'
 import { watchNut } from '../../src/nut/watch.ts'
 import { until } from './site/until.ts'
 
-test('the UPS of the lab is read by the client of the watchdog', async (context) => {
+test('the NUT client can read the UPS of the lab', async (context) => {
   const lab = await startLab({ spec: homeLabWithUps(), network: await claimNetwork(), ports: FREE_PORTS })
   context.onTestFinished(() => lab.stop())
   const upsd = lab.state().upsd as NonNullable<ReturnType<typeof lab.state>['upsd']>

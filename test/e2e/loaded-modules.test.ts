@@ -32,7 +32,7 @@ async function start(context: TestContext, env: NodeJS.ProcessEnv = {}) {
   }
 }
 
-test('only what is configured is loaded, and a reload loads what it adds before that is needed', async (context) => {
+test('only configured modules are loaded, and a reload loads new ones before they are needed', async (context) => {
   const { site, daemon, mail, ups, modules, loaded, reload } = await start(context)
   expect(loaded()).toEqual(new Set(KASA_AND_SOCKETS))
   expect(modules()).not.toContain('node:https')

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { openSite } from './site/lab-site.ts'
 
-test('whoever reads the log goes away: the watchdog goes on, and so does a cycle', async (context) => {
+test('the daemon and a running power cycle continue when the reader of the log exits', async (context) => {
   const site = await openSite(context)
   // The reader takes one line and ends; what is written after it meets a broken pipe.
   const daemon = await site.startWatching({ wrapper: ['bash', '-c', 'exec "$@" > >(head -n 1 >/dev/null)', '_'] })

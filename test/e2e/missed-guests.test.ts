@@ -80,7 +80,7 @@ async function watch(context: TestContext, mode: 'act' | 'dry-run') {
   return { node, server }
 }
 
-test('of the guests that stand still after a boot those are started that the boot could not start, except in dry-run', async (context) => {
+test('after a boot, only the stopped guests that failed to start are started, and none in dry-run', async (context) => {
   // The dry run begins first, so it has had its chance by the time the other one is done.
   const dry = await watch(context, 'dry-run')
   const { node, server } = await watch(context, 'act')

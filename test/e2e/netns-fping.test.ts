@@ -104,7 +104,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
   const every = [...HOSTS.map(four), ...HOSTS.map(six)]
   const all = (answer: string) => Object.fromEntries(every.map((address) => [address, answer]))
 
-  test('all answer, over IPv4 and IPv6', async () => {
+  test('all healthy hosts respond over IPv4 and IPv6', async () => {
     // The first packets after the link comes up may be spent on learning addresses.
     while (!Object.values(await round(every)).every((answer) => answer.says === 'life'));
     const answers = await round(every)
@@ -112,7 +112,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     expect(answers[four(1)]).toMatchObject({ proves: 'kernel', detail: expect.stringMatching(/^[\d.]+ ms$/) })
   })
 
-  test('a host that hangs with its link up stops responding, alone; healed, it answers', async () => {
+  test('only the host that hangs with its link up stops responding, and it responds again after recovery', async () => {
     sysctl('net.ipv4.icmp_echo_ignore_all', '1')
     const hung = await round(every)
     expect(says(hung)).toEqual({ ...all('life'), [four(1)]: 'silence' })
@@ -121,7 +121,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     expect(says(await round(every))).toEqual(all('life'))
   })
 
-  test('a kernel that no longer answers anything, not even who has its address', async () => {
+  test('a host whose kernel does not even reply to address resolution counts as not responding', async () => {
     ip('-n', nameOf(2), 'addr', 'flush', 'dev', 'eth0')
     ip('-n', WATCHDOG, 'neigh', 'flush', 'all')
     expect(says(await round(every))).toEqual({ ...all('life'), [four(2)]: 'silence', [six(2)]: 'silence' })
@@ -131,14 +131,14 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     await until(async () => Object.values(await round(every)).every((answer) => answer.says === 'life'))
   })
 
-  test('a pulled cable', async () => {
+  test('a host whose cable is pulled counts as not responding', async () => {
     ip('-n', nameOf(3), 'link', 'set', 'eth0', 'down')
     expect(says(await round([four(1), four(3)]))).toEqual({ [four(1)]: 'life', [four(3)]: 'silence' })
     ip('-n', nameOf(3), 'link', 'set', 'eth0', 'up')
     await until(async () => (await round([four(3)]))[four(3)]?.says === 'life')
   })
 
-  test('our own firewall in the way: the probe is broken, not the host', async () => {
+  test('a local firewall that blocks the probe counts as a broken probe, not as a dead host', async () => {
     ip('-n', WATCHDOG, 'route', 'add', 'prohibit', '10.99.0.0/24')
     const answers = await round(['10.99.0.1', four(1)])
     expect(answers['10.99.0.1']).toMatchObject({
@@ -148,7 +148,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     expect(answers[four(1)]?.says).toBe('life')
   })
 
-  test('our own network stack half down: silence counts for nothing, answers still do', async () => {
+  test('if the local network stack is partly down, missing replies are ignored and replies still count', async () => {
     ip('-n', WATCHDOG, 'link', 'set', 'lo', 'down')
     try {
       sysctl('net.ipv4.icmp_echo_ignore_all', '1')
@@ -161,7 +161,7 @@ describe.skipIf(reason)('hosts in network namespaces, with the real fping', () =
     }
   })
 
-  test('a userland that hangs: the kernel still accepts, the banner stays away', async () => {
+  test('a host with hung userland still accepts connections but sends no banner', async () => {
     const server = await bannerServer(nameOf(1))
     try {
       const ask = () => round([four(1)], { kind: 'tcp', settings: { port: 22, banner: 'SSH-2.0-' } })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { openSite } from './site/lab-site.ts'
 
-test('a configuration without any host starts all the same while an outlet is owed its ON', async (context) => {
+test('the daemon starts with a configuration without hosts if an outlet still has to be turned on', async (context) => {
   const site = await openSite(context)
   site.configure((configuration) => ({ ...configuration, recovery: { ...configuration.recovery, offHold: '2s' } }))
   await site.lab.act({ kind: 'set-timers', strip: 'strip', supported: false })

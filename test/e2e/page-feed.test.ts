@@ -4,7 +4,7 @@ import { addToken } from '../../src/app/access/manage.ts'
 import { Caller } from '../faces/caller.ts'
 import { firing, fromAlertmanager, openAlertSite } from './site/alert-site.ts'
 
-test('history is kept before any page is open, and notifications link to the card at the address in force', async (context) => {
+test('history is recorded before any page is open, and notifications link to the card at the current address', async (context) => {
   const site = await openAlertSite(context)
   const sink = new URL(site.webhook)
   const target = { address: sink.hostname, probes: [{ tcp: { port: Number(sink.port), timeout: '500ms' } }] }

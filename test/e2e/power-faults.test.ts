@@ -35,7 +35,7 @@ async function refusedBecause(daemon: DaemonProcess, guard: string): Promise<voi
 }
 
 describe.concurrent('a strip that cannot be used', () => {
-  test('wrong credentials: reported at once as such, nothing is switched; put right, it is used', async (context) => {
+  test('wrong strip credentials are reported immediately, and nothing is switched until they are corrected', async (context) => {
     const site = await openSite(context)
     // Enough for the pauses between handshakes, since a strip that throttles them looks the same.
     site.configure((configuration) => ({
@@ -58,7 +58,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().cuts).toMatchObject([{ host: 'pve1' }])
   })
 
-  test('another device at its address: reported, and nothing is switched until an operator accepts it', async (context) => {
+  test('a different device at the strip’s address is reported, and nothing is switched until an operator accepts it', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'swap-identity', strip: 'strip', deviceId: OTHER })
@@ -74,7 +74,7 @@ describe.concurrent('a strip that cannot be used', () => {
     await rests(site, daemon)
   })
 
-  test('outlets counted from 1: reported at the first look, and no healthy host is cut', async (context) => {
+  test('outlets mistakenly numbered from 1 are reported at the first poll, and no healthy host is cut', async (context) => {
     const site = await openSite(context, { spec: { ...smallLab(), strips: smallLab().strips.map(callOutletsByHosts) } })
     site.configure((configuration) => ({
       ...configuration,
@@ -89,7 +89,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().switchings).toEqual([])
   })
 
-  test('another device in its place between OFF and ON: it is not switched, and the outlet comes on when ours is back', async (context) => {
+  test('a device that replaces the strip between OFF and ON is not switched, and the outlet is turned on once the strip is back', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     const { deviceId } = site.lab.state().strips[0]!
@@ -104,7 +104,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('answers that make no sense: reported, nothing begun; when it comes to its senses, it is used', async (context) => {
+  test('a strip that sends garbled responses is reported, and is not used until it responds properly', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').plan({ kind: 'garbage-answer', garbage: 'not-json', count: 100_000, of: 'any' })
@@ -119,7 +119,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('it acknowledges every OFF and does nothing: no success is reported', async (context) => {
+  test('no success is reported if the strip acknowledges every OFF without executing it', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').set({ ackWithoutApplying: true })
@@ -139,7 +139,7 @@ describe.concurrent('a strip that cannot be used', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('the answers to OFF and to ON are lost: both are looked at rather than believed', async (context) => {
+  test('if the replies to OFF and ON are lost, the outlet is read to verify both', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.lab.strip('strip').plan({ kind: 'lose-answer', count: 9 })
@@ -174,7 +174,7 @@ async function inPacedTime(context: Parameters<typeof openSite>[0], timers: bool
 }
 
 describe.concurrent('a strip that vanishes between OFF and ON', () => {
-  test('is reported as loudly as can be, tried for ever, and turned on when it is back', async (context) => {
+  test('a strip that vanishes between OFF and ON raises the most urgent alert, and the ON is retried until it is back', async (context) => {
     const { site, daemon } = await inPacedTime(context, false)
     const failed = await daemon.reports('on-failed')
     expect(failed).toMatchObject({
@@ -196,7 +196,7 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     expect(site.lab.state().violations).toEqual([])
   })
 
-  test('turns itself on where it has a timer, and is found so', async (context) => {
+  test('a strip that vanishes between OFF and ON turns the outlet on by its timer, and the daemon notices that later', async (context) => {
     const { site, daemon } = await inPacedTime(context, true)
     expect(await site.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, PATIENCE_MS)).toBe(true)
     await site.lab.act({ kind: 'strip-online', strip: 'strip' })

@@ -17,7 +17,7 @@ const DOWN = [
 ] as const
 const BACK = ['power-mains-back', 'power-returning', 'power-node-starting', 'outlets-off', 'power-node-back'] as const
 
-test('a watchdog that is killed in every step of a power failure brings everything down and back', async (context) => {
+test('a watchdog that is killed at every step of a power failure still shuts everything down and restarts it', async (context) => {
   const spec = homeLabWithUps()
   // HA takes ten minutes to let go: a usual battery would be low by then, and every node would go.
   const upses = spec.upses?.map((ups) => ({ ...ups, capacityWattHours: 20 * ups.capacityWattHours }))

@@ -19,7 +19,7 @@ async function begin(context: TestContext) {
 }
 
 describe.skipIf(reason)('a power failure', () => {
-  test('with a real upsd, the API of a cluster, and a strip: down in order, and back whole', async (context) => {
+  test('a power failure with a real upsd, a cluster API and a strip shuts everything down in order and restores it', async (context) => {
     const { upsd, site } = await begin(context)
     const daemon = await site.startWatching()
     await upsd.set('ups.status=OB DISCHRG')

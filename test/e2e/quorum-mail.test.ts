@@ -9,7 +9,7 @@ import { openAlertSite } from './site/alert-site.ts'
 
 const NODES = ['pve1', 'pve2', 'pve3', 'pve4']
 
-test('a node that is cut off brings an e-mail about lost quorum', async (context) => {
+test('an isolated node triggers an e-mail about lost quorum', async (context) => {
   const { onTestFinished } = context
   const lab = await startLab({
     spec: homeLabWithCluster(),

@@ -74,7 +74,7 @@ async function start() {
 const state = (lab: Lab, host: string) => lab.state().hosts.find(({ name }) => name === host)?.state
 
 describe('a node of the lab', () => {
-  it('that is rebooted is seen to stop, and was rebooted cleanly', async () => {
+  it('a node that is rebooted is seen to shut down, and its reboot is classified as clean', async () => {
     const { lab, rebooted, said, reboots } = await start()
     await lab.act({ kind: 'reboot', host: 'pve2' })
     await expect.poll(() => rebooted.length).toBe(1)
@@ -89,7 +89,7 @@ describe('a node of the lab', () => {
     expect(await reboots.reboots('pve2', -1)).toMatchObject({ ok: true, reboots: [{ boot: -1 }] })
   })
 
-  it('that loses its cluster counts down, is fenced, and says so afterwards', async () => {
+  it('a node that loses its cluster counts down and is fenced, and the fence is reported afterwards', async () => {
     const { lab, rebooted, said } = await start()
     await lab.act({ kind: 'partition', host: 'pve2' })
     await expect.poll(() => said.some((line) => line.startsWith('pve2 true'))).toBe(true)

@@ -5,7 +5,7 @@ import { metric, orderly, switchings } from './site/observations.ts'
 import { PATIENCE_MS } from './site/until.ts'
 
 describe.concurrent('the real program on real sockets', () => {
-  test('in mode dry-run it reports the cycle and switches nothing', async (context) => {
+  test('in dry-run mode the daemon reports the cycle and switches nothing', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({ ...configuration, mode: 'dry-run' }))
     const daemon = await site.startWatching()
@@ -19,7 +19,7 @@ describe.concurrent('the real program on real sockets', () => {
     orderly(site)
   })
 
-  test('a wedged host is reported, and cycled only where that is configured', async (context) => {
+  test('a wedged host is reported, and cycled only if that is configured', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({
       ...configuration,
@@ -38,7 +38,7 @@ describe.concurrent('the real program on real sockets', () => {
     orderly(site)
   })
 
-  test('a host that does not come back is left alone after the last cycle, a restart included', async (context) => {
+  test('a host that does not come back is left alone after the last cycle, even across a restart', async (context) => {
     const site = await openSite(context)
     site.configure((configuration) => ({
       ...configuration,
@@ -63,7 +63,7 @@ describe.concurrent('the real program on real sockets', () => {
     orderly(site)
   })
 
-  test('two supplies on two outlets: both off, verified, then both on', async (context) => {
+  test('both outlets of a host with two power supplies are turned off, verified, and turned on again', async (context) => {
     const small = smallLab()
     const twin = {
       name: 'twin',
@@ -86,7 +86,7 @@ describe.concurrent('the real program on real sockets', () => {
     orderly(site)
   })
 
-  test('a host that comes back by itself during the hold is not cycled again; a pause in mid-cycle ends on', async (context) => {
+  test('a host that comes back by itself during the hold is not cycled again, and a pause in mid-cycle leaves the outlet on', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     await site.lab.act({ kind: 'hang', host: 'pve1' })

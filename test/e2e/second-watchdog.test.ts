@@ -5,7 +5,7 @@ import { stringify } from 'yaml'
 import { DaemonProcess } from './site/daemon-process.ts'
 import { openSite } from './site/lab-site.ts'
 
-test('two watchdogs by mistake, each with a state of its own, cut a dead host once', async (context) => {
+test('two watchdogs that run by mistake with separate state cut a dead host only once', async (context) => {
   const site = await openSite(context)
   const place = {
     address: site.address.replace(/\d+$/, '250'),

@@ -46,7 +46,7 @@ function holdsNone(seen: readonly [string, string][]): void {
   }
 }
 
-test('no secret in any output, file or answer: through a whole cycle, failures, reloads and a restart', async (context) => {
+test('no secret appears in any output, file or response during a cycle, failures, reloads and a restart', async (context) => {
   const site = await openSite(context, { credentials: { username: USERNAME, password: PASSWORD } })
   const change = (username: string) => (configuration: ReturnType<LabSite['configuration']>) => ({
     ...configuration,

@@ -34,7 +34,7 @@ async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
 }
 
 describe.concurrent('SIGTERM in mid-cycle', () => {
-  test('with a timer armed inside the strip it leaves at once; the next start takes over', async (context) => {
+  test('on SIGTERM in mid-cycle the daemon exits immediately if the strip’s timer is armed, and the next start takes over', async (context) => {
     const { site, daemon } = await cutsPower(context, true)
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
     expect(daemon.stdout).toMatch(/stays off while the watchdog stops: a timer inside the device turns it on/)
@@ -46,7 +46,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('without timers it turns the outlet on first, and exits 0', async (context) => {
+  test('on SIGTERM in mid-cycle without a timer, the daemon turns the outlet on and then exits with 0', async (context) => {
     const { site, daemon } = await cutsPower(context, false)
     expect(await daemon.stop()).toEqual({ code: 0, signal: null })
     expect(daemon.stdout).toMatch(/pve2 is being turned on now: the watchdog is stopping/)
@@ -57,7 +57,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     expect(site.lab.state().cuts).toHaveLength(1)
   })
 
-  test('during the start waits for it, and turns on what an earlier run left off', async (context) => {
+  test('on SIGTERM during startup the daemon finishes starting, and turns on an outlet that an earlier run left off', async (context) => {
     const { site, daemon } = await cutsPower(context, false)
     daemon.signal('SIGKILL')
     await daemon.exited
@@ -68,7 +68,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
     expect(site.marks()).toEqual([])
   })
 
-  test('a later one ends it although it owes power, one that came twice does not; the next start pays', async (context) => {
+  test('a later SIGTERM forces an exit with an outlet off, a duplicated one does not, and the next start turns it on', async (context) => {
     const { site, daemon } = await cutsPower(context, false)
     await site.lab.act({ kind: 'strip-offline', strip: 'strip' })
     daemon.signal('SIGTERM')
@@ -93,7 +93,7 @@ describe.concurrent('SIGTERM in mid-cycle', () => {
 })
 
 describe.concurrent('SIGHUP', () => {
-  test('a valid file takes effect; an invalid one is refused with its place, and the old one stays', async (context) => {
+  test('SIGHUP applies a valid file, and rejects an invalid one with the error position while keeping the old configuration', async (context) => {
     const site = await openSite(context)
     const daemon = await site.startWatching()
     site.configure((configuration) => ({ ...configuration, mode: 'dry-run' }))
@@ -130,20 +130,23 @@ describe.concurrent('SIGHUP', () => {
         })),
       }),
     ],
-  ])('that remaps the host %s in mid-cycle: ON still goes to the old one', async ([, change], context) => {
-    const { site, daemon } = await cutsPower(context, false, HOLD_OVER_RELOAD)
-    site.configure((configuration) => change(holding(HOLD_OVER_RELOAD)(configuration) as Configuration))
-    const loaded = (await daemon.codes()).filter((code) => code === 'configuration-loaded').length
-    daemon.signal('SIGHUP')
-    await daemon.reportsTimes('configuration-loaded', loaded + 1)
-    expect(site.outlet(1)?.on).toBe(false)
-    await daemon.reports('cycle-done')
-    await rests(site, daemon)
-    expect(site.lab.state().switchings.map(({ outlet, on }) => [outlet, on])).toEqual([
-      [1, false],
-      [1, true],
-    ])
-  })
+  ])(
+    'if a SIGHUP remaps the host %s in mid-cycle, the ON still goes to the old outlet',
+    async ([, change], context) => {
+      const { site, daemon } = await cutsPower(context, false, HOLD_OVER_RELOAD)
+      site.configure((configuration) => change(holding(HOLD_OVER_RELOAD)(configuration) as Configuration))
+      const loaded = (await daemon.codes()).filter((code) => code === 'configuration-loaded').length
+      daemon.signal('SIGHUP')
+      await daemon.reportsTimes('configuration-loaded', loaded + 1)
+      expect(site.outlet(1)?.on).toBe(false)
+      await daemon.reports('cycle-done')
+      await rests(site, daemon)
+      expect(site.lab.state().switchings.map(({ outlet, on }) => [outlet, on])).toEqual([
+        [1, false],
+        [1, true],
+      ])
+    },
+  )
 })
 
 const remap = (configuration: Configuration, power: object[]) => ({

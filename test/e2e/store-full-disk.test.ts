@@ -23,7 +23,7 @@ const reason = whyNot()
 if (reason !== undefined) console.warn(`skipped: the store on a full disk: ${reason}`)
 
 describe.skipIf(reason !== undefined)('on a full disk', () => {
-  test('a state opens and is read, commits fail whole, and succeed again when there is room', () => {
+  test('on a full disk the store opens and can be read, and commits fail atomically until there is space again', () => {
     const program = join(import.meta.dirname, 'store-full-disk-program.ts')
     const child = onSmallDisk(`"${process.execPath}" "${program}" "$0"`)
     expect(child.stderr?.toString()).toBe('')

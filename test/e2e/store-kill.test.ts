@@ -37,7 +37,7 @@ async function killed(first: number, count: number, delayMs?: number): Promise<n
   return Math.max(first - 1, Number(numbers.at(-1)))
 }
 
-test('SIGKILL at any moment: what was acknowledged is there, whole, and nothing else is half there', async () => {
+test('after a SIGKILL at any moment, every acknowledged commit is intact and no commit is partly written', async () => {
   let first = 1
   for (let round = 0; round < ROUNDS; round += 1) {
     const acknowledged = await killed(first, 1 + ((round * 37) % 90), round % 2 === 0 ? 80 + round * 15 : undefined)

@@ -43,7 +43,7 @@ async function instance(): Promise<{ child: ChildProcessByStdio<Writable, Readab
   return { child, answer: JSON.parse(said) }
 }
 
-test('a second process is refused with the pid of the first, as is a third', async () => {
+test('a second and a third process are refused the state lock, with the pid of the first', async () => {
   const first = await instance()
   expect(first.answer).toEqual({ ok: true })
   const second = await instance()
@@ -52,7 +52,7 @@ test('a second process is refused with the pid of the first, as is a third', asy
   expect(acquireLock(directory)).toMatchObject({ ok: false, code: 'in-use', pid: first.child.pid })
 })
 
-test('the lock is free in the moment its process is gone, whether it ended cleanly or by SIGKILL', async () => {
+test('the state lock is released as soon as its process exits, whether cleanly or by SIGKILL', async () => {
   for (const end of ['SIGKILL', 'end', 'SIGKILL'] as const) {
     const { child, answer } = await instance()
     expect(answer).toEqual({ ok: true })
@@ -68,7 +68,7 @@ test('the lock is free in the moment its process is gone, whether it ended clean
   expect((await instance()).answer).toEqual({ ok: true })
 })
 
-test('of several that start at once exactly one gets through', async () => {
+test('exactly one of several processes that start at once gets the state lock', async () => {
   const all = await Promise.all(Array.from({ length: 5 }, instance))
   expect(all.filter(({ answer }) => answer.ok)).toHaveLength(1)
   for (const { answer } of all) if (!answer.ok) expect(answer.code).toBe('in-use')

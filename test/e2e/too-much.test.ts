@@ -19,7 +19,7 @@ async function watching({ onTestFinished }: TestContext): Promise<object> {
 }
 
 /** docs/limits.md: whatever comes, the rounds go on and the next alert reaches a person, in little memory. */
-test('a watchdog with a small heap bears everything that is too large, and goes on watching', async (context) => {
+test('a watchdog with a small heap survives every kind of oversized input and keeps monitoring', async (context) => {
   const site = await openAlertSite(context, {
     ...(await watching(context)),
     deadman: { expect: [{ name: 'nightly', every: '1d' }] },
@@ -56,7 +56,7 @@ test('a watchdog with a small heap bears everything that is too large, and goes 
   expect(await daemon.stop()).toMatchObject({ code: 0 })
 })
 
-test('huge wrong files on SIGHUP are refused while the rounds go on', async (context) => {
+test('huge invalid files are rejected on SIGHUP while probe rounds continue', async (context) => {
   const site = await openAlertSite(context, await watching(context))
   const daemon = await site.start({ env: capped() })
   await daemon.sees(({ hosts }) => hosts[0]?.verdict === 'up', 'a healthy host')

@@ -26,7 +26,7 @@ test.concurrent.for([
   ['in colour', {}],
   ['with NO_COLOR', { NO_COLOR: '1' }],
 ] as const)(
-  'on a terminal %s, the tour is the sample of docs/lab.md and every screen is clean',
+  'on a terminal %s, the tour matches the sample in docs/lab.md and every screen is clean',
   async ([, colour], context) => {
     if (missingTerminal !== undefined) context.skip(missingTerminal)
     const { expect } = context

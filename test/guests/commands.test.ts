@@ -45,7 +45,7 @@ test.for(['7.4', '8.4', '9.2'] as const)(
   },
 )
 
-test('status says who feeds the watchdog, or why nobody does', async () => {
+test('status shows which process feeds the watchdog, or why none does', async () => {
   const site = await openGuestSite(GUARDED)
   const healthy = { ...site.system() }
   const cases: [Partial<GuestSoftware>, string, string, string | undefined][] = [
@@ -101,7 +101,7 @@ test.for<[string, SiteSpec, string?]>([
     'itself runs in this VM',
     { web: { watchdog: WATCHDOG, addresses: ['192.0.2.1'] }, parts: { ownAddresses: () => ['192.0.2.1'] } },
   ],
-])('a test hangs nothing and says "%s"', async ([words, spec, confirm = 'web']) => {
+])('the watchdog test does not hang the VM and reports "%s"', async ([words, spec, confirm = 'web']) => {
   const site = await openGuestSite(spec)
   expect(await site.commands.test({ ...ORDER, confirm })).toMatchObject({ ok: false, ...saying(words) })
   expect(site.system().frozen).toBeUndefined()
@@ -116,20 +116,23 @@ test.for<[string, string, (site: GuestSite) => unknown]>([
   ],
   ['failed', 'Check its console', (site) => Object.assign(site.system(), { agent: 'stopped' })],
   ['passed', 'feeds it again', () => {}],
-])('a test is followed to its end even if the reply to the hang is lost: %s, %s', async ([state, words, happen]) => {
-  const site = await openGuestSite(GUARDED)
-  const { hang } = site.parts.vms
-  site.parts.clock.sleep = () => site.advance(20_000)
-  vi.spyOn(site.parts.vms, 'hang').mockImplementation(async (...asked) => {
-    await hang(...asked)
-    happen(site)
-    expect(await site.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject(saying('already being tested'))
-    return failure('timeout', 'No reply.')
-  })
-  expect(await tested(site)).toMatchObject({ value: { state, ...saying(words) } })
-})
+])(
+  'the watchdog test runs to its end even if the reply to the hang command is lost: %s, %s',
+  async ([state, words, happen]) => {
+    const site = await openGuestSite(GUARDED)
+    const { hang } = site.parts.vms
+    site.parts.clock.sleep = () => site.advance(20_000)
+    vi.spyOn(site.parts.vms, 'hang').mockImplementation(async (...asked) => {
+      await hang(...asked)
+      happen(site)
+      expect(await site.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject(saying('already being tested'))
+      return failure('timeout', 'No reply.')
+    })
+    expect(await tested(site)).toMatchObject({ value: { state, ...saying(words) } })
+  },
+)
 
-test('a test hangs no VM on which a task runs', async () => {
+test('the watchdog test does not hang a VM that has a running task', async () => {
   const site = await openGuestSite(GUARDED)
   addTask(site.lab.world, site.cluster, { node: 'pve1', type: 'qmmove', id: '100', forMs: 3_600_000 })
   expect(await site.commands.test({ ...ORDER, confirm: 'web' })).toMatchObject({ ok: false, ...saying('qmmove') })

@@ -13,7 +13,7 @@ const many = (length: number, nodes: readonly string[]) =>
     }
   })
 
-test('with 500 guests a poll visits 8 agents on each node, and a hung VM does not wait for its turn', async () => {
+test('with 500 guests a poll queries 8 agents on each node, and a hung VM does not wait for its turn', async () => {
   const nodes = ['pve1', 'pve2']
   const site = await openGuestSite({ nodes, others: many(499, nodes), recovery: RECOVERY })
   const [samples, ping] = [vi.spyOn(site.parts.vms, 'samples'), vi.spyOn(site.parts.vms, 'ping')]
@@ -27,7 +27,7 @@ test('with 500 guests a poll visits 8 agents on each node, and a hung VM does no
   expect(ping).toHaveBeenCalledTimes(8 * 16 + 1)
 })
 
-test('every agent gets its turn, and healthy guests cause no writes after that', async () => {
+test('every agent is queried eventually, and healthy guests cause no writes after that', async () => {
   const site = await openGuestSite({ others: many(19, ['pve1']), recovery: RECOVERY })
   await site.pass(1.5)
   expect(new Set(site.calls(/ping$/).map(({ path }) => path)).size).toBe(20)
@@ -36,13 +36,13 @@ test('every agent gets its turn, and healthy guests cause no writes after that',
   expect([site.calls(/ping$/).length, site.store.commits]).toEqual([40, commits])
 })
 
-test('without a watchdog device and without recovery nothing is asked', async () => {
+test('no agent is queried if there is no watchdog device and recovery is off', async () => {
   const site = await openGuestSite()
   await site.pass(1)
   expect(site.calls(/qemu$|ping|file-read|permissions/)).toEqual([])
 })
 
-test('an audit looks into 20 VMs of a node, and skips those that are known to be fed', async () => {
+test('an audit inspects 20 VMs of a node, and skips those whose watchdog is known to be fed', async () => {
   const site = await openGuestSite({ others: many(21, ['pve1']) })
   site.system('qemu/121').feeder = undefined
   const verdicts = async () =>
@@ -52,7 +52,7 @@ test('an audit looks into 20 VMs of a node, and skips those that are known to be
   expect(await verdicts()).toEqual(['unfed'])
 })
 
-test('an answer of a guest agent beyond 64 KiB is dropped', async () => {
+test('a guest agent response larger than 64 KiB is dropped', async () => {
   const site = await openGuestSite()
   site.system().os = 'x'.repeat(64 * 1024)
   expect(await site.parts.vms.systemId(site.guest())).toMatchObject({ ok: false, code: 'too-large' })

@@ -36,7 +36,7 @@ const handsOff =
     core.state = { ...core.state, claims: { r: request as unknown as PowerRequest } }
   }
 
-test('a hung VM is reset once, after its time, with the budget on disk first', async () => {
+test('a hung VM is reset once after its timeout, and the budget is persisted first', async () => {
   const site = await hung()
   const { reset } = site.parts.vms
   let stored: unknown
@@ -100,7 +100,7 @@ test.for<[string, SiteSpec, Happening?]>([
   ['it still answers probes', { parts: { probe: async ({ id }) => ({ answered: [id], dead: [] }) } }],
   ['it is tagged no-recover', { web: { tags: ['no-recover'] } }],
   ['it has only just been started', {}, (site) => Object.assign(site.guest(), { sinceMs: site.lab.nowMs() })],
-])('a VM that stands still is never reset if %s', async ([, spec, before]) => {
+])('an inactive VM is never reset if %s', async ([, spec, before]) => {
   const site = await hung(spec, before)
   await site.pass(ENOUGH)
   expect(resets(site)).toBe(0)
@@ -123,7 +123,7 @@ test.for<[string, Happening]>([
   expect([resets(site), site.isHungAlertFiring()]).toEqual([0, false])
 })
 
-test('an agent that died long before the VM stood still is not a sign of a hang', async () => {
+test('an agent that died long before the VM became inactive is not a sign of a hang', async () => {
   const site = await hung({}, async ({ pass, system }) => {
     await pass(0.5)
     system().agent = 'stopped'
@@ -146,7 +146,7 @@ test.for<[string, Happening]>([
   ['gets a task', task('qmsnapshot', '100')],
   ['comes back', (site) => Object.assign(site.system(), { frozen: undefined })],
   ['is paused', halt('paused')],
-])('a VM that %s during the last look is not reset', async ([, happen]) => {
+])('a VM that %s during the final check is not reset', async ([, happen]) => {
   const site = await hung()
   const { watch } = site.parts
   const look = watch.lookAtGuest.bind(watch)
@@ -183,7 +183,7 @@ const listedAs =
     vi.spyOn(parts, 'model').mockReturnValue({ ...model, guests })
   }
 
-test('a VM is reset after a last look of 30 seconds, and not after a longer one', async () => {
+test('a VM is reset after a final check that takes 30 seconds, but not after a longer one', async () => {
   expect(resets(await lastLook((site) => site.advance(30_000)))).toBe(1)
   const site = await lastLook((site) => site.advance(30_001))
   expect(resets(site)).toBe(0)
@@ -201,12 +201,12 @@ test.for<[string, string, (site: GuestSite, look: Look) => unknown]>([
   ],
   ['finds a disk on an inactive storage', 'storage', (_, look) => Object.assign(look.config, { storages: ['gone'] })],
   ['finds a task that only the cluster lists', 'task', listedAs({ task: { type: 'qmigrate' } })],
-])('a VM is not reset if the last look %s', async ([, code, happen]) => {
+])('a VM is not reset if the final check %s', async ([, code, happen]) => {
   const site = await lastLook(happen)
   expect([resets(site), site.said('guest-hung')]).toEqual([0, [expect.stringContaining(`(Reason code: ${code})`)]])
 })
 
-test('a VM that has moved to another node by the last look is not reset', async () => {
+test('a VM that has moved to another node by the final check is not reset', async () => {
   expect(resets(await lastLook(listedAs({ node: 'pve2' }), { nodes: ['pve1', 'pve2'] }))).toBe(0)
 })
 
@@ -235,7 +235,7 @@ test.for<[string, Happening]>([
   expect(resets(site)).toBe(0)
 })
 
-test('when the others come back, a VM that still hangs gets its full time again', async () => {
+test('when the other VMs recover, the timeout of a VM that still hangs starts again', async () => {
   const site = await hung()
   await site.hang(DB)
   await site.pass(ENOUGH)
@@ -268,7 +268,7 @@ test('the boot grace and both budgets hold across restarts of the watchdog', asy
   expect((await keepsHanging(ENOUGH))[0]).toBe(4)
 })
 
-test('a reset that Proxmox refuses is reported, charged, and not repeated at once', async () => {
+test('a reset that Proxmox refuses is reported, counted against the budget, and not retried immediately', async () => {
   const site = await hung({ privileges: ['Sys.Audit', 'VM.Audit', 'Datastore.Audit', 'VM.GuestAgent.Audit'] })
   await site.pass(5)
   expect(site.said('guest-recovery-failed')).toEqual([expect.stringContaining('VM.PowerMgmt')])
@@ -299,7 +299,7 @@ test('a leader that etcd does not confirm sends no reset', async () => {
   expect([resets(site), site.said('guest-recovery-failed')]).toEqual([0, [expect.stringContaining('b leads.')]])
 })
 
-test('no guest is reset in a power failure, or where it is recovered as a host', () => {
+test('no guest is reset during a power failure, or if it is recovered as a host', () => {
   const state = calm()
   const policy = { ...state.policy, ups: { units: [] } }
   const failing = { ...state, policy, powerOutages: { 1: { phase: 'returning', dryRun: false } } } as unknown as State

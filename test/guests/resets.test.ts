@@ -93,7 +93,7 @@ test.for<[string, boolean, (site: GuestSite) => unknown]>([
   expect(site.counts()).toEqual(NONE)
 })
 
-test('a reboot from inside is not a probable reset where qmeventd logs', async () => {
+test('a reboot from inside the guest is not reported as a probable reset if qmeventd logs events', async () => {
   const site = await watched(false, { qmeventd: true })
   rebootInside(site)
   await site.pass(4.5, site.readJournal)
@@ -132,7 +132,7 @@ test.for([true, false])(
   },
 )
 
-test('without the privilege no file is asked for, and a reset is probable', async () => {
+test('without the privilege no file is requested, and a reset is reported as probable', async () => {
   const site = await watched(true, { privileges: ['Sys.Audit', 'VM.Audit', 'Datastore.Audit', 'VM.GuestAgent.Audit'] })
   await site.hang()
   await site.pass(4.5)

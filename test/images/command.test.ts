@@ -20,7 +20,7 @@ function layout(): string {
   return folderWith({ ...files, 'index.json': JSON.stringify({ schemaVersion: 2, manifests: [manifest] }) })
 }
 
-test('the real registry has OCI and Docker images with the digests that skopeo sees, and lacks others', async (context) => {
+test('OCI and Docker images are found in a real registry with the digests that skopeo sees, and missing ones are reported', async (context) => {
   const missing = missingPeers('skopeo', 'docker-registry')
   if (missing !== undefined) context.skip(missing)
   // skopeo then keeps its cache in that folder, and nothing is shared with the tests that run containers.
@@ -56,7 +56,7 @@ test('the real registry has OCI and Docker images with the digests that skopeo s
   expect(code).toBe(1)
 })
 
-test('"cannot tell" ends with neither 0 nor 1, and the login of Docker is used', async () => {
+test('"cannot tell" exits with neither 0 nor 1, and Docker’s stored login is used', async () => {
   const registry = Object.assign(await StrictRegistry.with('app:1'), { login: 'me:right' })
   const auths = { [`https://${registry.address}/v1/`]: { auth: btoa('me:right') } }
   const folder = folderWith({ Dockerfile: registry.dockerfile('app:1'), 'config.json': JSON.stringify({ auths }) })

@@ -53,7 +53,7 @@ test.each([
   expect(formatProblems(problemsOfFile())).toContain(`${path}: at most ${max} entries are expected`)
 })
 
-test('of 60 problems an event names 8 and a check 50, and both count the rest', () => {
+test('an event lists 8 of 60 problems and a check lists 50, and both count the rest', () => {
   const keys = Array.from({ length: 60 }, (_, index) => `unknown${index}: 1\n`)
   writeFileSync(file, `hosts: [{ name: nas, address: 127.0.0.1 }]\n${keys.join('')}`)
   const problems = problemsOfFile()
@@ -102,7 +102,7 @@ test('a journal line of 8 MiB is cut to 1 MiB, and the next line is read', async
   expect(lines.map(({ length }) => length)).toEqual(['first'.length, MEBIBYTE, 'last'.length])
 })
 
-test('why finds the cause at the end of a journal twice as large as its heap', async () => {
+test('`why` finds the cause at the end of a journal twice as large as its heap', async () => {
   const recorded = (name: string) => readFileSync(join(import.meta.dirname, '../golden/reboots/update', name), 'utf8')
   const [first, ...rest] = recorded('prev.txt').split('\n')
   const line = 'Nov 20 18:00:01.000000 pve1 pveproxy[1234]: worker 5678 finished, and another one is started\n'

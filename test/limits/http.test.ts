@@ -55,7 +55,7 @@ test('a request whose headers or body never end gets 408 and is closed', async (
   for (const answer of answers) expect(await answer).toMatch(/^HTTP\/1\.1 408 .*in time/s)
 })
 
-test('a connection that stays idle after its answer is closed', async () => {
+test('a connection that stays idle after its response is closed', async () => {
   const server = await serverOfPort()
   expect(server.keepAliveTimeout).toBe(10_000)
   Object.assign(server, { keepAliveTimeout: 1, keepAliveTimeoutBuffer: 0 })
@@ -70,7 +70,7 @@ test.each(['events', 'alerts', 'deliveries'])('a request for 1,001 %s gets 400 w
   expect(await get(`${what}?limit=1001`)).toMatchObject({ status: 400, body: { error } })
 })
 
-test('the 17th history query gets 503, and is answered once the others are', async () => {
+test('the 17th concurrent history query gets 503, and succeeds once the others have finished', async () => {
   const cluster = new FakeCluster(healthyViews())
   served.daemon.watched = [cluster]
   const proxmox = Promise.withResolvers<{ ok: true; value: [] }>()
@@ -90,7 +90,7 @@ test('the 17th history query gets 503, and is answered once the others are', asy
   expect(await get(queries[16] ?? '')).toMatchObject({ status: 200 })
 })
 
-test('a scrape is never served again after 5 s, however long it took', () => {
+test('a cached scrape is never served after 5 s, however long it took', () => {
   let nowMs = 0
   const make = () => {
     nowMs += 10_000
@@ -111,7 +111,7 @@ test('a body nested 33 deep gets 400, and its text becomes an alert', async () =
   expect((await post('generic', nested(32))).status).toBe(200)
 })
 
-test('of 40 annotations 32 are kept, with a note', async () => {
+test('only 32 of 40 annotations are kept, with a note', async () => {
   const annotations = Object.fromEntries(Array.from({ length: 40 }, (_, index) => [`a${index}`, 'x']))
   await post('alertmanager', JSON.stringify({ alerts: [{ labels: { alertname: 'X' }, annotations }] }))
   const { watchdog_cut: note, ...kept } = alerting.alerts[0]?.annotations ?? {}

@@ -11,7 +11,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/config/yaml/document.ts MAX_FILE_BYTES'],
     tests: [
       'src/config/yaml/document.test.ts > readDocument names the limit that a file exceeds, and the position',
-      'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
+      'test/e2e/too-much.test.ts > huge invalid files are rejected on SIGHUP while probe rounds continue',
     ],
   },
   'keys and values in the file': {
@@ -24,7 +24,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/config/yaml/plain.ts MAX_DEPTH'],
     tests: [
       'src/config/yaml/document.test.ts > readDocument names the limit that a file exceeds, and the position',
-      'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
+      'test/e2e/too-much.test.ts > huge invalid files are rejected on SIGHUP while probe rounds continue',
     ],
   },
   'YAML syntax errors shown': {
@@ -38,12 +38,14 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: [
       'test/limits/files.test.ts > a reload that is still reading after 5 min is refused',
       'test/limits/files.test.ts > a reload reads with a heap of 1 GiB, and is refused if that process dies',
-      'test/e2e/too-much.test.ts > huge wrong files on SIGHUP are refused while the rounds go on',
+      'test/e2e/too-much.test.ts > huge invalid files are rejected on SIGHUP while probe rounds continue',
     ],
   },
   'configuration problems shown': {
     constants: ['src/app/configuration/read-apart.ts MAX_PROBLEMS', 'src/config/problem.ts MAX_PROBLEMS_SHOWN'],
-    tests: ['test/limits/files.test.ts > of 60 problems an event names 8 and a check 50, and both count the rest'],
+    tests: [
+      'test/limits/files.test.ts > an event lists 8 of 60 problems and a check lists 50, and both count the rest',
+    ],
   },
   'wait for a configuration from a pipe': {
     constants: ['src/app/configuration/read-file.ts PIPE_WAIT_MS'],
@@ -74,7 +76,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     constants: ['src/cli/journal/raw-lines.ts MAX_LINE'],
     tests: [
       'test/limits/files.test.ts > a journal line of 8 MiB is cut to 1 MiB, and the next line is read',
-      'test/limits/files.test.ts > why finds the cause at the end of a journal twice as large as its heap',
+      'test/limits/files.test.ts > `why` finds the cause at the end of a journal twice as large as its heap',
     ],
   },
   'open connections': {
@@ -83,7 +85,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
       'src/http/connections.test.ts > the longest idle connection is closed first, and new or busy ones are kept',
       'src/http/connections.test.ts > a new connection is accepted even if all are busy, and hook deliveries are dropped last',
       'src/http/connections.test.ts > a thousand idle connections are logged, and block neither health checks, hooks nor the control socket',
-      'test/e2e/too-much.test.ts > a watchdog with a small heap bears everything that is too large, and goes on watching',
+      'test/e2e/too-much.test.ts > a watchdog with a small heap survives every kind of oversized input and keeps monitoring',
     ],
   },
   'time to receive a request': {
@@ -92,7 +94,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'idle time of a connection': {
     constants: ['src/http/listen.ts KEEP_ALIVE_MS'],
-    tests: ['test/limits/http.test.ts > a connection that stays idle after its answer is closed'],
+    tests: ['test/limits/http.test.ts > a connection that stays idle after its response is closed'],
   },
   'URL and headers of a request': {
     tests: ['src/http/connections.test.ts > a malformed request gets a response that explains the problem'],
@@ -111,12 +113,14 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'concurrent history queries to Proxmox': {
     constants: ['src/http/views/history.ts MAX_ASKED_AT_ONCE'],
-    tests: ['test/limits/http.test.ts > the 17th history query gets 503, and is answered once the others are'],
+    tests: [
+      'test/limits/http.test.ts > the 17th concurrent history query gets 503, and succeeds once the others have finished',
+    ],
   },
   'share of time spent on scrapes of a large site': {
     tests: [
       'src/http/metrics/spared.test.ts > a slow render is shared between requests, and a fast one is repeated for each',
-      'test/limits/http.test.ts > a scrape is never served again after 5 s, however long it took',
+      'test/limits/http.test.ts > a cached scrape is never served after 5 s, however long it took',
     ],
   },
   'body of a hook call': {
@@ -124,7 +128,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     tests: [
       'src/http/hooks/too-large.test.ts > an oversized Alertmanager payload is accepted in part, and a notice names the sender and the setting to change',
       'src/http/hooks/too-large.test.ts > an oversized Proxmox notification loses the end of its log but keeps its severity',
-      'test/e2e/too-much.test.ts > a watchdog with a small heap bears everything that is too large, and goes on watching',
+      'test/e2e/too-much.test.ts > a watchdog with a small heap survives every kind of oversized input and keeps monitoring',
     ],
   },
   'nesting in the body of a hook call': {
@@ -142,7 +146,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     ],
     tests: [
       'src/http/hooks/alertmanager.test.ts > long labels are truncated with a note, without merging two alerts',
-      'test/limits/http.test.ts > of 40 annotations 32 are kept, with a note',
+      'test/limits/http.test.ts > only 32 of 40 annotations are kept, with a note',
     ],
   },
   'unknown fields of an alert': {
@@ -222,7 +226,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'concurrent calls to the identity provider': {
     constants: ['src/accounts/openid.ts MAX_OPENID_CALLS'],
     tests: [
-      'test/peers/openid.test.ts > a provider that hangs holds few calls, people are sent to the password login, and that works',
+      'test/peers/openid.test.ts > if the provider hangs, few calls are left pending and users are sent to the password login, which works',
     ],
   },
   'pages with a live stream': {
@@ -436,11 +440,13 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   'rows in a transaction with etcd': {
     constants: ['src/core/pair/rows.ts MAX_BATCH_ROWS'],
-    tests: ['test/peers/etcd.test.ts > many rows and large rows go in batches that etcd takes, power operations last'],
+    tests: [
+      'test/peers/etcd.test.ts > many or large rows are written in batches that etcd accepts, with power operations last',
+    ],
   },
   'a response from etcd': {
     constants: ['src/etcd/gateway.ts MAX_ANSWER_BYTES'],
-    tests: ['test/peers/etcd.test.ts > %s is not taken for an empty etcd'],
+    tests: ['test/peers/etcd.test.ts > %s is not mistaken for an empty etcd'],
   },
   '`apt-get update` on a host before its update': {
     constants: ['src/ssh/updates/host-updater.ts MAX_REFRESH_MS'],
@@ -461,18 +467,18 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'guest agents visited in one poll': {
     constants: ['src/engine/guests/monitor.ts MAX_VISITS'],
     tests: [
-      'test/guests/cost.test.ts > with 500 guests a poll visits 8 agents on each node, and a hung VM does not wait for its turn',
+      'test/guests/cost.test.ts > with 500 guests a poll queries 8 agents on each node, and a hung VM does not wait for its turn',
     ],
   },
   'VMs that one `audit` looks into': {
     constants: ['src/engine/guests/facts.ts MAX_AUDITED'],
     tests: [
-      'test/guests/cost.test.ts > an audit looks into 20 VMs of a node, and skips those that are known to be fed',
+      'test/guests/cost.test.ts > an audit inspects 20 VMs of a node, and skips those whose watchdog is known to be fed',
     ],
   },
   'a response from a guest agent': {
     constants: ['src/proxmox/guests/agent.ts MAX_ANSWER_BYTES'],
-    tests: ['test/guests/cost.test.ts > an answer of a guest agent beyond 64 KiB is dropped'],
+    tests: ['test/guests/cost.test.ts > a guest agent response larger than 64 KiB is dropped'],
   },
   'output of a power command': {
     constants: ['src/power-devices/command/run.ts MAX_OUTPUT_BYTES'],

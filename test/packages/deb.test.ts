@@ -49,7 +49,7 @@ describe.skipIf(reason)('the Debian package', () => {
     (await debian.root(`systemctl show --value --property=${name} ${UNIT}`)).output.trim()
   const install = (version: string) => debian.root(`dpkg --install /packages/proxmox-watchdog_${version}_*.deb`)
 
-  test('takes over what was installed from a clone, with its state, its settings and its configuration', async () => {
+  test('the Debian package takes over an installation from a clone, with its state, settings and configuration', async () => {
     const before = await debian.root(`
       useradd --system --user-group --home /var/lib/proxmox-watchdog proxmox-watchdog
       ln -s /opt/proxmox-watchdog/bin/proxmox-watchdog /usr/local/bin/
@@ -81,13 +81,13 @@ describe.skipIf(reason)('the Debian package', () => {
     expect(after.output).not.toContain('/opt/')
   })
 
-  test('carries what `nodes install` sends, and the package for nodes is made beside it', async () => {
+  test('the Debian package contains the files that `nodes install` sends, and the node package is built beside it', async () => {
     const ran = await debian.root(`diff -r /opt/proxmox-watchdog/deploy/node /usr/lib/proxmox-watchdog/dist/node
       dpkg-deb --field /packages/proxmox-watchdog-node_1.0_all.deb Architecture`)
     expect(ran).toEqual({ code: 0, output: 'all\n' })
   })
 
-  test('an upgrade in the middle of a power cycle loses neither that nor the state', async () => {
+  test('a package upgrade in the middle of a power cycle loses neither the cycle nor the state', async () => {
     const upgraded = await debian.root(`${FAILS}
       proxmox-watchdog outlets cycle pve1 --hold 10m --yes > /run/cycle 2>&1 &
       for _ in $(seq 300); do ls /var/lib/proxmox-watchdog/breadcrumbs/* > /run/marks 2>&1 && break; sleep 0.2; done
@@ -104,14 +104,14 @@ describe.skipIf(reason)('the Debian package', () => {
     expect(await property('ActiveState')).toBe('active')
   })
 
-  test('completes commands in bash', async () => {
+  test('the Debian package installs bash completion', async () => {
     const completed = await debian.root(`. /usr/share/bash-completion/completions/proxmox-watchdog
       COMP_WORDS=(proxmox-watchdog --lab outlets c) COMP_CWORD=3
       _proxmox_watchdog; echo "\${COMPREPLY[@]}"`)
     expect(completed).toEqual({ code: 0, output: 'cycle\n' })
   })
 
-  test('has the playbooks and a timer that is off until enabled; a run without Ansible is reported', async () => {
+  test('the Debian package ships the playbooks and a disabled timer, and a run without Ansible is reported', async () => {
     const { output } = await debian.root(`test -x /usr/share/proxmox-watchdog/ansible/inventory/watchdog.sh
       systemctl is-enabled proxmox-watchdog-patching.timer || systemctl -q enable proxmox-watchdog-patching.timer
       systemctl show -P TimersCalendar proxmox-watchdog-patching.timer
@@ -119,7 +119,7 @@ describe.skipIf(reason)('the Debian package', () => {
     expect(output).toMatch(/^disabled\n.*Sun \*-\*-\* 03:00:00.*Ansible is not installed/s)
   })
 
-  test('removed, it says what it leaves behind; purged, it leaves only what others made', async () => {
+  test('removing the package lists what is left behind, and purging it leaves only files that others created', async () => {
     const removed = await debian.root(
       'dpkg --remove proxmox-watchdog; ls /var/lib/proxmox-watchdog /etc/proxmox-watchdog',
     )
@@ -142,7 +142,7 @@ describe.skipIf(reason)('the Debian package', () => {
     ])
   })
 
-  test('on a new machine it waits for its configuration, and runs after the commands of docs/install.md', async () => {
+  test('on a new machine the service waits for its configuration, and runs after the commands of docs/install.md', async () => {
     await debian.root(`rm -r /etc/systemd/system/${UNIT}.*`)
     const installed = await install('1.1')
     expect(installed).toMatchObject({ code: 0, output: expect.stringContaining('no configuration yet. Create /etc/') })

@@ -18,7 +18,7 @@ test('the dashboards are as `npm run generate` writes them', () => {
   expect(Object.fromEntries(committed.map((path) => [path, read(path)]))).toEqual(generatedDashboards())
 })
 
-test('each has an address of its own, which does not change', () => {
+test('each dashboard has a unique and stable address', () => {
   expect(dashboards.map(([, { uid }]) => uid).sort()).toEqual([
     'proxmox-watchdog-alerts',
     'proxmox-watchdog-cluster',
@@ -27,24 +27,24 @@ test('each has an address of its own, which does not change', () => {
   ])
 })
 
-describe.each(dashboards)('Grafana takes %s', (_, dashboard) => {
+describe.each(dashboards)('the dashboard %s', (_, dashboard) => {
   const { panels } = dashboard
   const real = panels.filter(({ type }) => type !== 'row')
 
-  test('it is no export that asks for something, and has no number of another installation', () => {
+  test('the dashboard asks for no import inputs and has no id from another installation', () => {
     expect(dashboard).not.toHaveProperty('id')
     expect(dashboard).not.toHaveProperty('__inputs')
     expect(dashboard).toMatchObject({ schemaVersion: 39, title: expect.any(String), tags: ['proxmox-watchdog'] })
   })
 
-  test('its panels are known, have numbers of their own, and say what they show', () => {
+  test('every panel has a known type, a unique id and a description', () => {
     expect(panels.filter(({ type }) => !KINDS.includes(type))).toEqual([])
     expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length)
     expect(real.filter(({ title, description }) => !title || !description)).toEqual([])
     for (const { targets } of real) expect(new Set(targets.map(({ refId }) => refId)).size).toBe(targets.length)
   })
 
-  test('no place of the grid is taken twice, and none is left empty', () => {
+  test('the panels neither overlap nor leave gaps in the grid', () => {
     const taken = new Set()
     for (const { title, gridPos } of panels) {
       for (let x = gridPos.x; x < gridPos.x + gridPos.w; x += 1) {
@@ -58,7 +58,7 @@ describe.each(dashboards)('Grafana takes %s', (_, dashboard) => {
     expect(taken.size).toBe(lines * COLUMNS)
   })
 
-  test('everything is asked of the data source that is chosen', () => {
+  test('every query uses the selected data source', () => {
     const chosen = { type: 'prometheus', uid: `\${datasource}` }
     const asking = [
       ...real.flatMap((panel) => [panel, ...panel.targets]),
@@ -69,13 +69,13 @@ describe.each(dashboards)('Grafana takes %s', (_, dashboard) => {
     expect(dashboard.templating.list[0]).toMatchObject({ name: 'datasource', type: 'datasource', query: 'prometheus' })
   })
 
-  test('it speaks of no variable that it does not have', () => {
+  test('the dashboard refers only to variables that it defines', () => {
     const known = dashboard.templating.list.map(({ name }) => name)
     const used = [...JSON.stringify(dashboard).matchAll(/\$\{?(\w+)/g)].map(([, name = '']) => name)
     expect(used.filter((name) => !BUILT_IN.test(name) && !known.includes(name))).toEqual([])
   })
 
-  test('its links find their sections in the runbook', () => {
+  test('every link of the dashboard points to an existing section of the runbook', () => {
     const sections = [...read('docs/runbook.md').matchAll(/^## (\w+)$/gm)].map(([, name = '']) => name)
     const links = real.flatMap(({ links = [] }) => links)
     expect(links.length).toBeGreaterThan(0)
@@ -96,7 +96,7 @@ test('provisioning names the folder of the dashboards and a Prometheus', () => {
   expect(datasources).toMatchObject([{ type: 'prometheus', access: 'proxy', url: expect.stringMatching(/^http/) }])
 })
 
-test('Kubernetes gets every dashboard, each in an object of its own that kubectl can carry', () => {
+test('every dashboard has its own Kubernetes object, small enough for kubectl to apply', () => {
   const { configMapGenerator } = parse(read('deploy/grafana/kustomization.yaml'))
   const files = configMapGenerator.map(({ files: [file] }) => `deploy/grafana/${file.split('=')[1]}`)
   expect(files.sort()).toEqual([...committed].sort())

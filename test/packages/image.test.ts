@@ -90,7 +90,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     return out + err
   }
 
-  test('is small, runs as nobody in particular, and says what it is', () => {
+  test('the image is small, runs as an unprivileged user, and describes itself', () => {
     const ours = manifest.layers.slice(1).reduce((sum, { size }) => sum + size, 0) / 1e6
     expect(ours).toBeGreaterThan(10)
     expect(ours).toBeLessThan(MAX_MB - DEBIAN_SLIM_MB)
@@ -112,7 +112,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     ],
     ['without it, by ping_group_range', ['--sysctl=net.ipv4.ping_group_range=0 20000'], []],
   ])(
-    'watches by ICMP %s, is healthy, and ends when it is asked to',
+    'the container probes by ICMP %s, is healthy, and stops on request',
     async (_, rights, less) => {
       const entrypoint = `--entrypoint=${JSON.stringify(['setpriv', ...less, ...config.Entrypoint])}`
       const id = await containers.run(
@@ -134,7 +134,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
     120_000,
   )
 
-  test('says what is wrong with its volume', async () => {
+  test('the container reports what is wrong with its volume', async () => {
     const volume = join(folder, 'volume')
     const start = (mode) =>
       containers.try(

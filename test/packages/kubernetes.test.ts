@@ -96,7 +96,7 @@ test('the alert rules for the Prometheus operator are as `npm run generate` writ
   }
 })
 
-test('the schemas find a value and a field that the API server would refuse', async () => {
+test('the schemas reject a value and a field that the API server would reject', async () => {
   const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'a' } }
   const wrong = [{ ports: [{ port: 'x' }] }, { selektor: {} }].map((spec) => ({ ...service, spec }))
   expect((await complaints(wrong)).join()).toMatch(/port must be integer.*selektor"' does not exist/s)
@@ -107,7 +107,7 @@ test.for(kustomizations)('%s has no field that a current kubectl warns about', (
 })
 
 describe.skipIf(why !== '')(`the manifests${why}`, () => {
-  test('are what the API server takes, by every kubectl here', async () => {
+  test('the manifests are valid for the API server when built with every installed kubectl', async () => {
     const built = kubectls.flatMap((kubectl) => folders.flatMap((folder) => build(kubectl, folder)))
     expect(await complaints(built)).toEqual([])
     const images = built.filter(({ spec }) => spec?.template).map((object) => containerOf([object]).image)
@@ -118,7 +118,7 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     expect(elsewhere).toEqual([])
   }, 60_000)
 
-  test('as shipped, the watchdog refuses its placeholders; filled in as the page says it runs dry', () => {
+  test('the watchdog rejects the shipped placeholders, and runs in dry-run once they are filled in as documented', () => {
     const shipped = objectsIn(join(manifests, 'watchdog'))
     const keys = ['BOOT_WAIT_TIME', 'CHECK_INTERVAL', 'FAILURE_THRESHOLD', 'HOSTS', 'KASA_IP', 'MAX_POWER_CYCLES']
     expect(Object.keys(named(shipped, 'ConfigMap', 'watchdog-config').data).sort()).toEqual([
@@ -136,7 +136,7 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     expect(loaded.configuration).toMatchObject({ mode: 'dry-run', hosts: [{ name: 'pve1' }, {}, { name: 'nas' }] })
   })
 
-  test('with a configuration file the keys are gone, and its addresses are to be filled in', () => {
+  test('the variant with a configuration file drops the environment keys, and its addresses must be filled in', () => {
     const objects = objectsIn(join(manifests, 'overlays/watchdog-file'))
     const env = environmentOf(objects, containerOf(objects))
     expect(Object.keys(env)).toEqual(['KASA_PASSWORD', 'KASA_USERNAME'])
@@ -160,7 +160,7 @@ describe.skipIf(why !== '')(`the manifests${why}`, () => {
     expect(configuration.pair.tls.keyFile).toBe(`${mountPath}/tls.key`)
   })
 
-  test('no folder that the page applies puts a placeholder into a Secret, by any kubectl here', () => {
+  test('no documented folder puts a placeholder into a Secret, with any installed kubectl', () => {
     const applied = [...page.matchAll(/kubectl apply -k ([\w/-]+)/g)].map(([, folder]) =>
       join(home, folder.startsWith('deploy/') ? 'proxmox-watchdog' : '', folder),
     )

@@ -101,7 +101,7 @@ function converse(args, answers, until = /: $|\[Y\/n\] $/) {
 }
 
 describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
-  test('with --yes makes a container, installs the package and says what comes next; again, it upgrades it', () => {
+  test('with --yes the installer creates a container, installs the package and prints the next steps, and a second run upgrades it', () => {
     const made = install(['--yes', '--package', file, '--address', '192.168.1.50/24', '--vlan', '20'])
     expect(made).toMatchObject({ status: 0, err: '' })
     expect(made.out).toMatch(/cannot power-cycle the node that hosts it.* at 192\.168\.1\.50\..* pct enter 100 /)
@@ -135,7 +135,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     expect(changes().filter((line) => !/^pct (?:push|exec) 100 /.test(line))).toEqual([])
   })
 
-  test('asks on a terminal, says what is wrong with an answer and asks again', async () => {
+  test('the installer prompts on a terminal, explains an invalid answer and asks again', async () => {
     writeFileSync(join(node, 'guests/100'), 'node: pve2\ntype: qemu\nhostname: web\nstatus: running\n')
     have({ templates: [`local:vztmpl/debian-12-standard_12.7-1_${arch}.tar.zst`] })
     const answers = [
@@ -214,7 +214,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     expect(changes().filter((line) => line.startsWith('pveam'))).toEqual([])
   })
 
-  test('Ctrl-C in the middle removes the container that it has made, and no other', async () => {
+  test('on Ctrl-C the installer removes the container that it created, and no other', async () => {
     have({ faults: ['hangs'], templates: [`local:vztmpl/debian-12-standard_12.7-1_${arch}.tar.zst`] })
     writeFileSync(join(node, 'guests/100'), 'node: pve1\ntype: lxc\nhostname: web\nstatus: running\n')
     const { status, out } = await converse(['--yes'], ['\x03'], /waiting for a mirror/)
@@ -236,13 +236,13 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     ],
     ['the template cannot be downloaded', ['download'], /wget.*debian-13-standard_13\.6-1_.* was not downloaded/],
     ['there is no quorum', ['no-quorum'], /no quorum\? .*Proxmox could not create container 100, for the reason above/],
-  ])('where %s it says so and leaves nothing behind', (_, faults, says) => {
+  ])('if %s, the installer reports that and leaves nothing behind', (_, faults, says) => {
     have({ faults })
     expect(install(['--yes', '--package', file])).toMatchObject({ status: 1, err: expect.stringMatching(says) })
     expect(readdirSync(join(node, 'guests'))).toEqual(faults.includes('destroy') ? ['100'] : [])
   })
 
-  test('without a mirror it installs all the same, from the template that this Proxmox can start', () => {
+  test('without a mirror the installer still succeeds, using a template that this Proxmox can start', () => {
     const templates = ['12.7-1', '13.1-2'].map((version) => `debian-${version.slice(0, 2)}-standard_${version}_${arch}`)
     have({ faults: ['mirror'], templates: templates.map((template) => `local:vztmpl/${template}.tar.zst`) })
     const { status, out } = install(['--yes', '--package', file], { RELEASE: '7.4-20' })
@@ -266,13 +266,13 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       {},
       ['cluster'],
     ],
-  ])('refuses %s before anything is changed', (_, args, says, env = {}, faults = []) => {
+  ])('the installer refuses %s before changing anything', (_, args, says, env = {}, faults = []) => {
     have({ faults })
     expect(install(args, env)).toMatchObject({ status: 1, err: expect.stringMatching(says) })
     expect(changes()).toEqual([])
   })
 
-  test('takes the package beside it, if it is whole and for this machine; a second container only on request', () => {
+  test('the installer uses a local package if it is intact and fits the machine, and creates a second container only on request', () => {
     const beside = mkdtempSync(join(folder, 'beside-'))
     const copy = join(beside, 'install.sh')
     cpSync(script, copy)
@@ -301,7 +301,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
     )
   })
 
-  test('upgrades only a container that runs, and asks which one where there are several', () => {
+  test('the installer upgrades only a running container, and asks which one if there are several', () => {
     for (const id of ['105', '106']) writeFileSync(join(node, 'guests', id), `node: pve1\n${ours}status: stopped\n`)
     const again = (...args) => install(['--yes', '--package', file, ...args]).err
     expect(again()).toMatch(/in the containers 105, 106\. Use --id to choose which one/)

@@ -46,7 +46,7 @@ async function makeRepository() {
 }
 
 describe.skipIf(why !== '')(`installed by npm${why}`, () => {
-  test('from a git address, for the whole machine, it does its main job', async () => {
+  test('the program does its main job after a global npm install from a git URL', async () => {
     const prefix = join(folder, 'global')
     await run('npm', ['install', '-g', '--prefix', prefix, `git+file://${await repository()}`])
     const program = join(prefix, 'bin/proxmox-watchdog')
@@ -56,7 +56,7 @@ describe.skipIf(why !== '')(`installed by npm${why}`, () => {
     expect(shipped).toEqual(['LICENSE', 'README.md', 'bin', 'deploy', 'dist', 'node_modules', 'package.json'])
   })
 
-  test('from the folder of a clone, for the whole machine, it runs', async () => {
+  test('the program runs after a global npm install from a clone', async () => {
     const clone = join(folder, 'clone')
     await run('cp', ['-r', await repository(), clone])
     // What is installed already, so that it need not be fetched again.
@@ -67,7 +67,7 @@ describe.skipIf(why !== '')(`installed by npm${why}`, () => {
     expect(stdout).toMatch(/^\d+\.\d+\.\d+/)
   })
 
-  test('packed, and added to a project, npx runs it', async () => {
+  test('npx runs the program after its tarball is added to a project', async () => {
     await run('npm', ['pack', '--pack-destination', folder], root)
     const packed = readdirSync(folder).find((name) => name.endsWith('.tgz'))
     const project = join(folder, 'project')

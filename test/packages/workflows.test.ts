@@ -32,11 +32,11 @@ function stepsOf(jobs) {
 }
 
 describe.each(workflows)('%s', (path, text, workflow) => {
-  test('actionlint finds nothing', async () => {
+  test('actionlint finds nothing in the workflow', async () => {
     expect(await runLint(text, path)).toEqual([])
   })
 
-  test('it may do no more than it needs, ends by itself, and does not run twice at once', () => {
+  test('the workflow has minimal permissions and a timeout, and does not run twice at once', () => {
     expect(workflow.permissions).toEqual({ contents: 'read' })
     expect(workflow.concurrency?.group).toBeTypeOf('string')
     const jobs = Object.values(workflow.jobs)
@@ -56,14 +56,14 @@ describe.each(parts)('%s', (_, text, steps) => {
     expect(used.filter((line) => !pinned.test(line))).toEqual([])
   })
 
-  test('its commands are sound, and take what others may have written from the environment alone', () => {
+  test('the shell commands are sound, and read untrusted input only from the environment', () => {
     for (const command of commands) {
       expect(spawnSync('bash', ['-n'], { input: command, encoding: 'utf8' }).stderr).toBe('')
       expect(command).not.toContain('${{')
     }
   })
 
-  test('every script and file that it names is there', () => {
+  test('every script and file that the workflow names exists', () => {
     const all = commands.join('\n')
     const named = [...all.matchAll(/\bnpm run ([\w:-]+)/g)].map(([, name = '']) => name)
     expect(named.filter((name) => !(name in scripts))).toEqual([])
@@ -72,7 +72,7 @@ describe.each(parts)('%s', (_, text, steps) => {
     expect([...files, ...own].map(([, path = '']) => path).filter((path) => !has(path))).toEqual([])
   })
 
-  test('it names no owner, registry account or secret but those of the repository itself', () => {
+  test('the workflow names no owner, registry account or secret other than the repository’s own', () => {
     expect(text.match(/ghcr\.io\/(?!\$)\S+/g)).toBeNull()
     expect([...text.matchAll(/secrets\.(\w+)/g)].filter(([, name]) => name !== 'GITHUB_TOKEN')).toEqual([])
   })
@@ -88,14 +88,14 @@ test('the image is built with arguments that its Dockerfile has', () => {
 describe('.github/dependabot.yml', () => {
   const { updates } = parse(read('.github/dependabot.yml'))
 
-  test('is as GitHub takes it', () => {
+  test('dependabot.yml follows GitHub’s schema', () => {
     expect(dependabot.safeParse(parse(read('.github/dependabot.yml'))).error?.issues).toBeUndefined()
     expect(
       dependabot.safeParse({ version: 2, updates: [{ ...updates[0], schedule: { every: 'week' } }] }).success,
     ).toBe(false)
   })
 
-  test('looks where there is something to update', () => {
+  test('Dependabot checks the directories that have something to update', () => {
     const manifests = { npm: 'package.json', 'github-actions': '.github/workflows', docker: 'Dockerfile' }
     expect(updates.map((update) => update['package-ecosystem']).sort()).toEqual(Object.keys(manifests).sort())
     for (const update of updates) {

@@ -42,7 +42,7 @@ test('an etcd that anybody can write to is a risk, and so is one that the power 
   expect([codes(SECURE), codes(known), codes(known, SITE + ups)]).toEqual([['etcd-open'], [], ['plan-needs-etcd']])
 })
 
-test('differences between configurations are named, but not those that belong to the machine', () => {
+test('differences between configurations are reported, except for machine-specific settings', () => {
   const member = (name: string, site: string) => {
     const settings = digestsOf(load(`${SECURE}, name: ${name}`, site))
     return { name, version: '1', observer: false, intervalMs: 1, problems: [], settings }

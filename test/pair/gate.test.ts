@@ -31,7 +31,7 @@ test.each([
   { kind: 'action', action: { id: 'a', do: 'shutdown-node' } },
   { kind: 'update-action', action: { id: 'a', work: { do: 'reboot' } } },
   { kind: 'wake-on-lan', host: 'pve1' },
-])('the effect $kind waits for etcd, and is dropped on a no', async (effect) => {
+])('the effect $kind waits for etcd’s confirmation, and is dropped if etcd refuses', async (effect) => {
   const clock = new ManualClock()
   const run = vi.fn()
   const asking: ((permit: Permit) => void)[] = []
@@ -84,9 +84,9 @@ test('a follower asks neither Proxmox nor a node to act', async () => {
 })
 
 test.each([
-  ['a follower leaves', FOLLOWER, false],
-  ['a single instance takes', undefined, true],
-])('%s the look at a host that is being updated', async (_, gate, looks) => {
+  ['a follower skips', FOLLOWER, false],
+  ['a single instance performs', undefined, true],
+])('%s the inspection of a host that is being updated', async (_, gate, looks) => {
   const clock = new ManualClock()
   const [state, feed, none] = [updating(), vi.fn(), () => []]
   const unused = { order: vi.fn(), hostOf: vi.fn(), minuteOfWeek: () => 0, blockingAlerts: none, ownAddresses: none }
@@ -133,7 +133,7 @@ test('a follower checks no images', async () => {
   expect(service.last).toBeUndefined()
 })
 
-test('a former leader reminds nobody, until it leads again', async () => {
+test('a former leader sends no reminders until it leads again', async () => {
   let leads = false
   const bench = await new AlertBench({ reminds: () => leads, policy: { remindEveryMs: 3_600_000 } }).start()
   await bench.take(alertUpdate('HostDown', { startsMs: bench.wallMs }))
@@ -152,11 +152,18 @@ test.each([
   ['ups', { verdict: 'up', answerMs: 1 }, ['seen-elsewhere']],
   ['ups', undefined, []],
   ['operator', { verdict: 'up' }, []],
-] as const)('a cut for %s of a host that the other sees as %o is held by %o', (purpose, seen, guards) => {
-  const now = new ManualClock().now()
-  const wd2: Sightings = seen === undefined ? {} : { pve1: { ...seen, loss: 0 } }
-  const pair = { role: 'leader', policy: { witnesses: 1, aloneForMs: 1, whenAlone: 'act' }, vantages: { wd2 } } as const
-  const { state } = decidePaired(initialState(EMPTY_SNAPSHOT, POLICY, now), { kind: 'pair', pair }, now)
-  const codes = POLICY.hosts.flatMap((host) => refusalsFor(state, host, purpose, now)).map(({ code }) => code)
-  expect(codes.filter((code) => code === 'alone' || code === 'seen-elsewhere')).toEqual(guards)
-})
+] as const)(
+  'a power cut for %s of a host that the other instance sees as %o is held by %o',
+  (purpose, seen, guards) => {
+    const now = new ManualClock().now()
+    const wd2: Sightings = seen === undefined ? {} : { pve1: { ...seen, loss: 0 } }
+    const pair = {
+      role: 'leader',
+      policy: { witnesses: 1, aloneForMs: 1, whenAlone: 'act' },
+      vantages: { wd2 },
+    } as const
+    const { state } = decidePaired(initialState(EMPTY_SNAPSHOT, POLICY, now), { kind: 'pair', pair }, now)
+    const codes = POLICY.hosts.flatMap((host) => refusalsFor(state, host, purpose, now)).map(({ code }) => code)
+    expect(codes.filter((code) => code === 'alone' || code === 'seen-elsewhere')).toEqual(guards)
+  },
+)

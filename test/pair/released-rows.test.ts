@@ -25,7 +25,7 @@ function follower() {
   return decidePaired(empty, { kind: 'pair', pair, rows: changes }, NOW).state
 }
 
-test('a follower reads the disarm deadline and the reset budget of 3772619 in its own time', () => {
+test('a follower converts the disarm deadline and the reset budget written by 3772619 to its own clock', () => {
   const { disarms, guestRecords } = follower()
   const leftMs = released['rows/node-watchdog/main/pve1'].rearmAt.$pairMs - head.pairMs
   expect(leftMs).toBeGreaterThan(0)
@@ -38,7 +38,7 @@ test('the rows go back to etcd under the paths and in the form that 3772619 read
   expect(Object.fromEntries(written)).toEqual(released)
 })
 
-test('a follower takes no changes from its own services', () => {
+test('a follower accepts no changes from its own services', () => {
   const changes = [{ collection: 'disarms', key: 'main/pve1', value: undefined }] as const
   expect(decidePaired(follower(), { kind: 'service-changes', changes }, NOW).state.disarms).toHaveProperty([
     'main/pve1',

@@ -35,7 +35,7 @@ test('a former leader does not turn on an outlet that another operation holds of
   expect([judged(during({ id: 'another' })), judged(during({ kind: 'off' }))]).toEqual(['forget', 'forget'])
 })
 
-test('a former leader leaves off what a person turned off, unless the leader may have lost rows', () => {
+test('a former leader does not turn on an outlet that a person turned off, unless the leader may have lost rows', () => {
   const state = structuredClone(calm())
   Object.assign(state.outlets, { [outletKey(OUTLET)]: { personOffSince: NOON } })
   expect(judged(state)).toBe('forget')
@@ -53,7 +53,7 @@ const TAKEOVER = {
 const decided = (state: State, input: Partial<PairInput>, now = NOON) =>
   decidePaired(state, { kind: 'pair', pair: FOLLOWER, ...input }, now).state
 
-test('an instance that has stood still drops its verdicts, whether etcd or its own clock shows it', () => {
+test('an instance that was suspended drops its verdicts, whether etcd or its own clock reveals the gap', () => {
   const isDown = (state: State) => state.hostsNow.pve2?.verdict === 'down'
   const state = calm({ hostsNow: { pve2: hostNow('pve2', 'down', 8) } })
   const fresh = [decided(state, {}), decided(state, TAKEOVER)]
@@ -74,14 +74,14 @@ test('a follower writes none of the rows that a single instance writes at its st
   expect(decidePaired(state, { kind: 'marks-found', breadcrumbs }, NOON).state.intents).toEqual({})
 })
 
-test('a witness reports nothing from an old round, and reports life after one reply of the kernel', () => {
+test('a witness reports nothing from an old round, and reports a host alive after one reply from its kernel', () => {
   const state = calm({ hostsNow: { pve2: { ...hostNow('pve2', 'down', 8), wedgedRounds: 1 } } })
   const after = (ms: number) => sightingsOf(state, later(roundOf(state).at, ms), () => ({ loss: 0 }))
   expect(after(2 * state.policy.intervalMs)).toEqual({ pve2: { verdict: 'wedged', loss: 0 } })
   expect(after(2 * state.policy.intervalMs + 1)).toEqual({})
 })
 
-test('the lead is not handed to an observer, nor to an instance with a problem of its own', () => {
+test('leadership is not handed to an observer, nor to an instance with a problem of its own', () => {
   const member = (problems: string[], observer = false) => ({ problems, observer }) as unknown as Member
   const others = [member([], true), member(['cannot write its state']), member(['cannot reach a'])]
   expect(fitterOf(member(['cannot reach a', 'cannot reach b']), others)).toBe(others[2])
@@ -90,7 +90,7 @@ test('the lead is not handed to an observer, nor to an instance with a problem o
 const NOW = { bootId: 'this', monoMs: 60_000, wallMs: 9 * HOUR_MS }
 const HEAD = { pairMs: HOUR_MS, wallMs: NOW.wallMs } as Head
 
-test('an instant counts as from an earlier boot if it precedes this boot or rests on a guess', () => {
+test('an instant counts as from an earlier boot if it precedes this boot or is an estimate', () => {
   const bootOf = (agoMs: number, isGuess: boolean) =>
     localInstant(HOUR_MS - agoMs, { pairMs: HOUR_MS, at: NOW, isGuess }, NOW).bootId
   expect([bootOf(1000, false), bootOf(1000, true), bootOf(61_000, false)]).toEqual([
@@ -108,7 +108,7 @@ test('pair time that has run ahead of the leader is set back, so that no hold is
   ])
 })
 
-test('pair time from an earlier boot is a guess until a leader is heard', () => {
+test('pair time from an earlier boot is an estimate until a leader has been seen', () => {
   const known = { pairMs: HOUR_MS, at: { ...NOW, bootId: 'earlier' }, isGuess: false }
   expect([anchored(known, HEAD, NOW, undefined).isGuess, anchored(known, HEAD, NOW, 0).isGuess]).toEqual([true, false])
 })

@@ -35,7 +35,7 @@ describe.skipIf(reason)('the script that patches a guest, with real apt and dpkg
     rmSync(folder, { recursive: true })
   })
 
-  test('a full disk, or a service that is already down, stops it before the upgrade', async () => {
+  test('a full disk, or a service that is already down, stops the script before the upgrade', async () => {
     expect(await script('prepare', 'MIN_FREE_MIB=999999999')).toEqual(says(1, 'MiB free'))
     expect(await script('prepare', 'SERVICE_CHECK="echo down; exit 7"')).toEqual(says(1, 'status 7: down'))
   })

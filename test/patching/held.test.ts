@@ -14,7 +14,7 @@ test('no guest is patched on battery', () => {
   expect(patchingHeld(onBattery(calm()), 'pve1')).toContain('power failure')
 })
 
-test('maintenance holds the guests of that host, and a host update holds all', () => {
+test('maintenance suspends patching for the guests of that host, and a host update suspends it for all guests', () => {
   const order = { order: 'maintenance', host: 'pve2', forMs: 60_000, reason: 'a disk', by: 'cli:anna' } as const
   const { state } = decide(calm(), { kind: 'operator', order }, NOON)
   expect(patchingHeld(state, 'pve1')).toBeUndefined()

@@ -94,7 +94,7 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     repository?.remove()
   }, SLOW_MS)
 
-  test('ansible-lint accepts them with its strictest profile', async () => {
+  test('ansible-lint accepts the playbooks with its strictest profile', async () => {
     const { code, output } = await run(
       'ansible-lint',
       '--offline',
@@ -249,7 +249,7 @@ describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', {
     expect(output).not.toContain('WARNING')
   })
 
-  test('guests that cannot be patched are skipped, by their system or after a look, and the run goes on', async () => {
+  test('guests that cannot be patched are skipped, based on their OS or after inspection, and the run continues', async () => {
     await apps.must('mv /usr/bin/apt-get /usr/bin/apt-get.away')
     const known = { all: { hosts: { dns: { proxmox_unpatchable: 'its system is alpine' } } } }
     writeFileSync(file('alpine.yml'), stringify(known))

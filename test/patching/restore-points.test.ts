@@ -62,7 +62,7 @@ test('the inventory has canaries first and the watchdog last, with names and add
   ])
 })
 
-test('a fresh, verified backup stands in where snapshots are impossible', async () => {
+test('a fresh, verified backup is the restore point if snapshots are impossible', async () => {
   const wayBack = expect.stringMatching(/qmrestore pbs:backup\/vm\/104\/\S+Z 104 --force 1/)
   expect(await protect(104)).toMatchObject({ ok: true, rollsBack: false, wayBack })
 })
@@ -79,7 +79,7 @@ test.each([
   expect(await protect(vmid)).toMatchObject(refusal(words))
 })
 
-test('a full storage stops the run without a look at backups', async (context) => {
+test('a full storage stops the run without checking for backups', async (context) => {
   const tank = Object.assign(lab.world.storages[0] ?? {}, { full: true })
   context.onTestFinished(() => void Object.assign(tank, { full: false }))
   expect(await protect(101)).toEqual({ ok: false, sentence: 'No snapshot of web could be taken: out of space.' })

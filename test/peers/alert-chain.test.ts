@@ -65,7 +65,7 @@ describe.skipIf(missing !== undefined)('with real Prometheus and Alertmanager', 
     ({ alerts }: { alerts: readonly { status: string; labels: Readonly<Record<string, string>> }[] }) =>
       alerts.some((alert) => alert.labels.alertname === name && alert.status === status)
 
-  it('scrapes the daemon, fires the shipped rules, posts to the hook, and the channel has it', async () => {
+  it('Prometheus scrapes the daemon and fires the shipped rules, and the alert reaches the channel through the webhook', async () => {
     const begun = Date.now()
     const arrival = await site.arrives(about('ProxmoxHostDown'), 'the alert about pve1')
     const alert = arrival.alerts.find(({ labels }) => labels.alertname === 'ProxmoxHostDown')
@@ -79,7 +79,7 @@ describe.skipIf(missing !== undefined)('with real Prometheus and Alertmanager', 
     )
   })
 
-  it('reports an alert that fires while the watchdog is down, once it is back', async () => {
+  it('an alert that fires while the watchdog is down is reported once it is back', async () => {
     const before = site.arrivals().length
     const noticed = async () => {
       const answer = await fetch(`${alertmanager.url}/api/v2/alerts?filter=alertname%3DProxmoxWatchdogDown`)
@@ -91,7 +91,7 @@ describe.skipIf(missing !== undefined)('with real Prometheus and Alertmanager', 
     expect(site.arrivals().length).toBeGreaterThan(before)
   })
 
-  it('goes on after an outage of Alertmanager, and of Prometheus', async () => {
+  it('alerts are delivered again after an outage of Alertmanager or Prometheus', async () => {
     const port = new URL(alertmanager.url).port
     await alertmanager.stop()
     await prometheus.stop()

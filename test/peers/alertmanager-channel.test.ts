@@ -53,7 +53,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
   const returned = (fingerprint: string, status: string) =>
     hooks.flatMap(({ alerts }) => alerts).find((alert) => alert.fingerprint === fingerprint && alert.status === status)
 
-  it('brings an alert back with the fingerprint that it left with, firing and then resolved', async () => {
+  it('Alertmanager sends an alert back with its original fingerprint, first firing and then resolved', async () => {
     const labels = { alertname: 'HostDown', host: 'pve3 ä"\\\n', severity: 'critical', cluster: 'Zürich 🔥', _x: ' y ' }
     const alert = sampleAlert({ labels, fingerprint: fingerprintOf(labels), startsMs: Date.now() - 60_000 })
     const sent = await (await channel()).send({ message: sampleMessage({ alerts: [alert] }), plain: false }, never)
@@ -68,7 +68,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     await expect.poll(() => returned(alert.fingerprint, 'resolved')?.labels).toEqual(labels)
   })
 
-  it('takes names and values that no label may have, made acceptable', async () => {
+  it('Alertmanager accepts invalid label names and values after they are sanitized', async () => {
     const labels = { alertname: 'Odd', 'pve.host': 'a', 'pve-host': 'b', '1': 'c', empty: '', lone: '\ud800' }
     const alert = sampleAlert({ labels, annotations: { 'a b': 'c' }, link: 'https://example.org/ä b?c=%zz' })
     const message = sampleMessage({ alerts: [alert] })
@@ -78,7 +78,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     })
   })
 
-  it('brings a drill back by its id', async () => {
+  it('a drill that Alertmanager sends back is recognized by its id', async () => {
     await (await channel()).send({ message: sampleMessage({ kind: 'drill', key: 'drill-77' }), plain: false }, never)
     const drill = () => hooks.flatMap(({ alerts }) => alerts).find(({ labels }) => labels.drill_id === 'drill-77')
     await expect.poll(() => drill()?.labels.alertname).toBe('WatchdogDrill')
@@ -101,7 +101,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     for (const url of [real.url, emulated.url]) expect(await pushed(url, { body })).toBe(200)
   }
 
-  it('notifies nobody of what was over before it came, as the lab', async () => {
+  it('the real and the emulated Alertmanager send nothing for an alert that ended before it arrived', async () => {
     await push('Over', -1_000)
     await push('Next', 3_600_000)
     await notifies('Next', ['firing'])
@@ -110,12 +110,12 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     expect(received('Over')).toEqual([[], []])
   })
 
-  it('takes for resolved what is not pushed again, as the lab', async () => {
+  it('the real and the emulated Alertmanager resolve an alert that is not pushed again', async () => {
     await push('Forgotten', 10_000)
     await notifies('Forgotten', ['firing', 'resolved'])
   })
 
-  it('takes the later of two ends that lie ahead, and one that has passed at once, as the lab', async () => {
+  it('the real and the emulated Alertmanager use the later of two future end times, and apply a past one immediately', async () => {
     const endsAt = async () => {
       const lists = [real.url, emulated.url].map((url) => fetch(`${url}/api/v2/alerts?filter=alertname%3D%22Long%22`))
       const alerts = await Promise.all(lists.map(async (list) => (await list).json() as Promise<{ endsAt: string }[]>))
@@ -128,7 +128,10 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     await notifies('Long', ['firing', 'resolved'])
   })
 
-  it.each(PUSHES)('answers %s as the lab does', async (_, push, status) => {
-    expect([await pushed(emulated.url, push), await pushed(real.url, push)]).toEqual([status, status])
-  })
+  it.each(PUSHES)(
+    'the real and the emulated Alertmanager respond to %s with the same status',
+    async (_, push, status) => {
+      expect([await pushed(emulated.url, push), await pushed(real.url, push)]).toEqual([status, status])
+    },
+  )
 })

@@ -28,7 +28,7 @@ afterAll(async () => {
 
 describe.skipIf(reason)('a real Alertmanager', () => {
   // `alertmanager check --probe` judges redirects by this.
-  it('repeats its POST after 307 and 308, and asks with an empty GET after 301, 302 and 303', {
+  it('Alertmanager repeats its POST after 307 and 308, and sends an empty GET after 301, 302 and 303', {
     timeout: 120_000,
   }, async () => {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))

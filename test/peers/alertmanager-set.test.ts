@@ -13,7 +13,7 @@ type Hook = {
 }
 
 /** The daemon, two real Alertmanagers that know nothing of each other, and what the people of each receive. */
-describe.skipIf(reason)('people behind two real Alertmanagers', () => {
+describe.skipIf(reason)('the receivers of two real Alertmanagers', () => {
   let site: AlertSite
   let daemon: DaemonProcess
   let sink: Server
@@ -60,7 +60,7 @@ receivers: [{ name: people, webhook_configs: [{ url: 'http://127.0.0.1:${port}/$
   const about = (at: 0 | 1, title: string) => received[at].filter((words) => words.includes(title))
   const hears = (at: 0 | 1, title: string, all: readonly string[]) => expect.poll(() => about(at, title)).toEqual(all)
 
-  it('hear of a begin and of an end, though one of them was away', async () => {
+  it('receivers are notified of firing and resolution although one Alertmanager was down', async () => {
     await both[1].restart(async () => {
       await say('A', 'firing')
       await hears(0, 'A', ['firing A'])
@@ -75,7 +75,7 @@ receivers: [{ name: people, webhook_configs: [{ url: 'http://127.0.0.1:${port}/$
     await hears(0, 'A', ['firing A', 'resolved A'])
   })
 
-  it('hear of what fired and ended while nobody could be notified', async () => {
+  it('receivers are notified of an alert that fired and resolved while no Alertmanager was reachable', async () => {
     await both[0].restart(() =>
       both[1].restart(async () => {
         await say('B', 'firing')
@@ -87,7 +87,7 @@ receivers: [{ name: people, webhook_configs: [{ url: 'http://127.0.0.1:${port}/$
     await hears(1, 'B', ['firing B'])
   })
 
-  it('hear of each event, though the last one is shown still', async () => {
+  it('receivers are notified of each event, even while the previous one is still active', async () => {
     await say('C')
     await hears(0, 'C', ['firing C'])
     await hears(1, 'C', ['firing C'])
@@ -96,7 +96,7 @@ receivers: [{ name: people, webhook_configs: [{ url: 'http://127.0.0.1:${port}/$
     await hears(1, 'C', ['firing C', 'firing C, firing C'])
   })
 
-  it('hear again of all that fires once the watchdog or an Alertmanager has restarted', async () => {
+  it('receivers are notified again of all firing alerts after the watchdog or an Alertmanager restarts', async () => {
     await say('D', 'firing')
     await hears(0, 'D', ['firing D'])
     const held = async (at: 0 | 1) => {

@@ -60,7 +60,7 @@ describe.skipIf(reason)('the real etcd', () => {
   })
   afterAll(() => etcd.close())
 
-  test.each(['etcd', 'the model of the simulation'])('%s keeps the contract of the shared store', async (which) => {
+  test.each(['etcd', 'the model of the simulation'])('%s fulfills the contract of the shared store', async (which) => {
     const store = which === 'etcd' ? storeAt(etcd.url) : new EtcdModel(() => 0)
     const lease = await leaseOf(store)
     const campaign = { expect: { 'a/key': undefined }, put: [['a/key', 'grün']], lease } as const
@@ -88,7 +88,7 @@ describe.skipIf(reason)('the real etcd', () => {
     expect(await all(store)).toEqual({ 'b/2': 'two', 'b/3': 'three' })
   })
 
-  test('many rows and large rows go in batches that etcd takes, power operations last', async () => {
+  test('many or large rows are written in batches that etcd accepts, with power operations last', async () => {
     const store = storeAt(etcd.url)
     const waiting = new Map([['rows/intents/1', '{}']])
     for (let at = 0; at < 300; at += 1) waiting.set(`rows/hosts/${at}`, '€'.repeat(at < 8 ? 99_000 : 1))
@@ -102,7 +102,7 @@ describe.skipIf(reason)('the real etcd', () => {
     expect(await put(store, 'a/huge', 'x'.repeat(1_600_000))).toMatchObject(says(/--max-request-bytes/))
   })
 
-  test('the keys of others are not read, and their compaction does no harm', async () => {
+  test('keys of other programs are not read, and their compaction does no harm', async () => {
     const store = storeAt(etcd.url, { prefix: '/shared' })
     await put(store, 'a/1', 'ours')
     await all(store)
@@ -112,7 +112,7 @@ describe.skipIf(reason)('the real etcd', () => {
     expect(await all(store)).toEqual({ 'a/1': 'ours' })
   })
 
-  test('members that are dead or hang are named, and passed over', async () => {
+  test('dead or hung etcd members are reported and skipped', async () => {
     const hung = await ownEtcd()
     hung.signal('SIGSTOP')
     const endpoints = [hung.url.replace(/\d+$/, '1'), hung.url]
@@ -123,7 +123,7 @@ describe.skipIf(reason)('the real etcd', () => {
     await expect.poll(() => all(store)).toEqual({})
   })
 
-  test('after a restore the older values are read, and not those that were remembered', async () => {
+  test('after an etcd restore the older values are read instead of cached ones', async () => {
     const store = storeAt(etcd.url)
     await put(store, 'a/1', 'old')
     const restore = await etcd.backUp()
@@ -133,7 +133,7 @@ describe.skipIf(reason)('the real etcd', () => {
     await expect.poll(() => all(store)).toEqual({ 'a/1': 'old' })
   })
 
-  test('a login is used and renewed; a wrong, missing or read-only one is named', async () => {
+  test('an etcd login is used and renewed, and a wrong, missing or read-only one is reported', async () => {
     const guarded = await ownEtcd('--bcrypt-cost=4')
     const as = (username: string, password = 'sesame') =>
       storeAt(guarded.url, { prefix: '/ours', login: { username, password: new Disclosed(password) } })
@@ -160,7 +160,7 @@ describe.skipIf(reason)('the real etcd', () => {
     expect(await all(storeAt(guarded.url))).toMatchObject(says(/A login is needed/))
   })
 
-  test('expired certificates are named, and renewed ones need no restart', async () => {
+  test('expired certificates are reported, and renewed ones need no restart', async () => {
     const address = `${await claimNetwork()}.1`
     const folder = mkdtempSync(join(tmpdir(), 'watchdog-tls-'))
     const [ca, server, client] = [join(folder, 'ca'), join(folder, 'server'), join(folder, 'client')]
@@ -189,9 +189,9 @@ describe.skipIf(reason)('the real etcd', () => {
 
 test.each([
   ['a web page', () => '<html>', /not etcd’s JSON gateway/],
-  ['an answer without its parts', () => '{"header":{}}', /response from etcd is incomplete/],
-  ['an answer without end', () => Buffer.alloc(MAX_ANSWER_BYTES + 1), /larger than/],
-])('%s is not taken for an empty etcd', async (_, body, words) => {
+  ['a response with missing fields', () => '{"header":{}}', /response from etcd is incomplete/],
+  ['an endless response', () => Buffer.alloc(MAX_ANSWER_BYTES + 1), /larger than/],
+])('%s is not mistaken for an empty etcd', async (_, body, words) => {
   const server = createServer((_request, response) => response.end(body())).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')

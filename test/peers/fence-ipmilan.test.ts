@@ -47,7 +47,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
     return fenceDriver.create('bmc', settings)
   }
 
-  test('reports what it speaks to, and its power', async () => {
+  test('fence_ipmilan reports the identity and the power state of the BMC', async () => {
     expect(await (await device()).identify(never)).toEqual({
       ok: true,
       value: {
@@ -59,7 +59,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
     })
   })
 
-  test('turns off and on, and the machine follows', async () => {
+  test('fence_ipmilan turns the machine off and on', async () => {
     expect(await (await device()).turnOff('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
     expect(bmc.power()).toBe('off')
     expect(await (await device()).read('', never)).toEqual({ ok: true, value: { outlet: '', state: 'off' } })
@@ -70,7 +70,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
     expect(orders).toEqual(['set power 0', 'set power 1'])
   })
 
-  test('with a wrong password neither reads nor switches, and shows it nowhere', async () => {
+  test('with a wrong password fence_ipmilan neither reads nor switches, and the password is never shown', async () => {
     const before = bmc.calls().length
     const wrong = await device({ password: { file: join(dir, 'wrong-password') }, verbose: true })
     for (const outcome of [await wrong.identify(never), await wrong.turnOff('', never)] as Outcome<unknown>[]) {
@@ -82,18 +82,18 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
     expect(bmc.power()).toBe('on')
   })
 
-  test('with nobody at the address says so', async () => {
+  test('fence_ipmilan reports that no BMC responds at the address', async () => {
     const nobody = await device({ ipport: await freeUdpPort(), power_timeout: 2, ipmitool_timeout: 1 })
     expect(await nobody.read('', never)).toMatchObject({ ok: false, error: { code: 'timeout', mayHaveLanded: false } })
   })
 
-  test('without ipmitool says so, and nothing can have landed', async () => {
+  test('a missing ipmitool is reported as a failure that cannot have switched anything', async () => {
     const outcome = await (await device({ ipmitool_path: join(dir, 'no-ipmitool') })).turnOff('', never)
     expect(outcome).toMatchObject({ ok: false, error: { code: 'refused', mayHaveLanded: false } })
     expect(JSON.stringify(outcome)).toContain('Ipmitool not found or not accessible')
   })
 
-  test('whose order is acknowledged and not carried out is no success', async () => {
+  test('a command that the BMC acknowledges but does not execute counts as a failure', async () => {
     bmc.jam()
     const outcome = await (await device({ power_timeout: 2 })).turnOff('', never)
     expect(outcome).toMatchObject({ ok: false, error: { code: 'timeout', mayHaveLanded: true } })

@@ -79,13 +79,13 @@ describe.skipIf(reason)('the real fence agents against snmpd', { timeout: 180_00
     expect(await pdu.read('1', never)).toMatchObject({ value: { state: 'on' } })
   })
 
-  test('an outlet that an APC does not have is not taken for one that is off', async () => {
+  test('an outlet that an APC does not have is not mistaken for one that is off', async () => {
     const pdu = await open('apc', { snmp_version: '2c' })
     await pdu.identify(never)
     expect(await pdu.read('9', never)).toMatchObject({ error: { code: 'no-such-outlet' } })
   })
 
-  test('a community that may only read is named at the first OFF', async () => {
+  test('a read-only community is reported at the first OFF', async () => {
     const pdu = await open('apc', { community: READ_COMMUNITY })
     expect(await pdu.turnOff('1', never)).toMatchObject({
       error: { sentence: expect.stringContaining('write access') },

@@ -9,8 +9,8 @@ import { FEED_SCRIPT, setupLines } from '../../src/core/guests/setup.ts'
 import { failure } from '../../src/core/result.ts'
 import { GuestCommands } from '../../src/engine/guests/commands.ts'
 import { GuestMonitor } from '../../src/engine/guests/monitor.ts'
-import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import { runnerOn } from '../../src/engine/testing/runner.ts'
+import { MemoryServiceJournal } from '../../src/engine/testing/service-journal.ts'
 import type { ClusterAsk } from '../../src/proxmox/asking/ask-cluster.ts'
 import { GuestAgent } from '../../src/proxmox/guests/agent.ts'
 import { hangScript, INSPECT_SCRIPT } from '../../src/proxmox/guests/linux.ts'
@@ -175,32 +175,36 @@ const withoutSystemd =
   process.env.GUEST_SYSTEMD === '1' ? (missing ?? missingPeers('systemctl')) : 'it takes minutes; set GUEST_SYSTEMD=1'
 if (withoutSystemd !== undefined) console.warn(`skipped: systemd in QEMU: ${withoutSystemd}`)
 
-test.skipIf(withoutSystemd)('`enable --inside` makes a real systemd feed it, also after a reset', SLOW, async () => {
-  // The initramfs forgets everything at a reset, so what was installed is kept on a disk.
-  const disk = join(newFolder(), 'disk')
-  writeFileSync(disk, Buffer.alloc(65_536))
-  const units = {
-    'sysinit.target': '[Unit]\n',
-    'basic.target': '[Unit]\n',
-    'multi-user.target': '[Unit]\nWants=agent.service\n',
-    'agent.service': '[Service]\nExecStart=/agent/run\n',
-  }
-  const files = Object.fromEntries(
-    Object.entries(units).map(([name, text]) => [`/usr/lib/systemd/system/${name}`, text]),
-  )
-  const init = `modprobe virtio_blk; mkdir -p /usr/local/sbin /etc/systemd/system; tar -xf /dev/vda
+test.skipIf(withoutSystemd)(
+  '`enable --inside` makes a real systemd feed the watchdog, even after a reset',
+  SLOW,
+  async () => {
+    // The initramfs forgets everything at a reset, so what was installed is kept on a disk.
+    const disk = join(newFolder(), 'disk')
+    writeFileSync(disk, Buffer.alloc(65_536))
+    const units = {
+      'sysinit.target': '[Unit]\n',
+      'basic.target': '[Unit]\n',
+      'multi-user.target': '[Unit]\nWants=agent.service\n',
+      'agent.service': '[Service]\nExecStart=/agent/run\n',
+    }
+    const files = Object.fromEntries(
+      Object.entries(units).map(([name, text]) => [`/usr/lib/systemd/system/${name}`, text]),
+    )
+    const init = `modprobe virtio_blk; mkdir -p /usr/local/sbin /etc/systemd/system; tar -xf /dev/vda
 touch /etc/os-release /etc/machine-id
 exec /lib/systemd/systemd --unit=multi-user.target`
-  const vm = await bootGuest({ init, modules: ['virtio_blk'], files: { ...files, ...systemdFiles() } }, [
-    '-drive',
-    `file=${disk},format=raw,if=virtio`,
-  ])
-  await vm.says('unfed', 'module is not loaded')
-  expect(await vm.commands.enable({ ...ORDER, inside: true })).toMatchObject({ value: { verdict: 'fed' } })
-  await vm.says('fed', 'systemd (RuntimeWatchdogSec) feeds /dev/watchdog1, with a timeout of 60 s')
-  await vm.run('tar -cf /dev/vda /etc/systemd /usr/local')
-  await vm.passesTest()
-})
+    const vm = await bootGuest({ init, modules: ['virtio_blk'], files: { ...files, ...systemdFiles() } }, [
+      '-drive',
+      `file=${disk},format=raw,if=virtio`,
+    ])
+    await vm.says('unfed', 'module is not loaded')
+    expect(await vm.commands.enable({ ...ORDER, inside: true })).toMatchObject({ value: { verdict: 'fed' } })
+    await vm.says('fed', 'systemd (RuntimeWatchdogSec) feeds /dev/watchdog1, with a timeout of 60 s')
+    await vm.run('tar -cf /dev/vda /etc/systemd /usr/local')
+    await vm.passesTest()
+  },
+)
 
 test('shellcheck accepts every script that runs in a guest', (context) => {
   const shellcheck = peer('shellcheck')

@@ -36,7 +36,7 @@ describe.skipIf(reason)("the ipmi driver, the real agent and OpenIPMI's simulato
     )
   }
 
-  test('the BMC is known by its GUID, and the machine follows OFF and ON', async () => {
+  test('the BMC is identified by its GUID, and the machine follows OFF and ON', async () => {
     const device = await open()
     expect(await device.identify(never)).toMatchObject({ value: { deviceId: 'a123456789abcdefa123456789abcdef' } })
     expect(await device.turnOff('', never, 60_000)).toMatchObject({ value: { state: 'off' } })
@@ -54,7 +54,7 @@ describe.skipIf(reason)("the ipmi driver, the real agent and OpenIPMI's simulato
     })
   })
 
-  test('discover finds it without a login', async () => {
+  test('discover finds the BMC without a login', async () => {
     const search = () => pingBmcs({ bindAddress: '127.0.0.1', broadcastAddress: '127.0.0.1', waitMs: 200 }, bmc.port)
     await expect.poll(search).toMatchObject({ value: [{ address: '127.0.0.1', protocol: 'IPMI' }] })
   })

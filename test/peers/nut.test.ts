@@ -69,7 +69,7 @@ describe.skipIf(reason)('a real upsd', () => {
   beforeEach(() => upsd.set('ups.status=OL'))
   afterEach(() => watch?.close())
 
-  test('reports what the UPS runs on, and its numbers', async () => {
+  test('the client reads the power source and the measurements of the UPS from upsd', async () => {
     begin()
     expect(await heard('OL')).toMatchObject({
       ups: 'rack',
@@ -83,7 +83,7 @@ describe.skipIf(reason)('a real upsd', () => {
   })
 
   test.each([['OB DISCHRG'], ['OB DISCHRG LB'], ['OL CHRG'], ['OL RB OVER'], ['OL CAL'], ['OL BYPASS']])(
-    'turns to %s',
+    'the client sees the UPS status change to %s',
     async (status) => {
       begin()
       await heard('OL')
@@ -93,7 +93,7 @@ describe.skipIf(reason)('a real upsd', () => {
     },
   )
 
-  test('that refuses our LOGIN is reported by the next look', async () => {
+  test('a LOGIN that upsd refuses is reported at the next poll', async () => {
     const held = begin({ password: new Disclosed('wrong') })
     await heard('OL')
     held.hold('rack', 'pve1')
@@ -106,7 +106,7 @@ describe.skipIf(reason)('a real upsd', () => {
     expect(reading.loginRefused).not.toContain('wrong')
   })
 
-  test('sets what can be set, and says so where it cannot', async () => {
+  test('the client sets writable variables, and reports those that it cannot set', async () => {
     const { username, password } = ADMIN
     const asked = begin({ username, password: new Disclosed(password) })
     await heard('OL')
@@ -116,11 +116,11 @@ describe.skipIf(reason)('a real upsd', () => {
     expect(await asked.set('attic', 'ups.load', '40')).toMatchObject({ ok: false, code: 'unknown-ups' })
   })
 
-  test('takes no forced shutdown from a secondary', async () => {
+  test('upsd does not accept a forced shutdown from a secondary', async () => {
     expect(await begin().forceShutdown('rack')).toMatchObject({ ok: false, code: 'access-denied' })
   })
 
-  test('whose driver stands still, and goes on', async () => {
+  test('the client notices when the UPS driver stalls and when it resumes', async () => {
     begin()
     await heard('OL')
     upsd.freezeDriver(true)
@@ -129,7 +129,7 @@ describe.skipIf(reason)('a real upsd', () => {
     await heard('OL')
   })
 
-  test('whose driver is gone, and comes back', async () => {
+  test('the client notices when the UPS driver exits and when it comes back', async () => {
     begin()
     await heard('OL')
     await upsd.stopDriver()
@@ -138,7 +138,7 @@ describe.skipIf(reason)('a real upsd', () => {
     await heard('OL')
   })
 
-  test('that is restarted in the middle of a power failure', async () => {
+  test('the client reconnects when upsd is restarted during a power failure', async () => {
     begin()
     await upsd.set('ups.status=OB DISCHRG')
     const { connection } = await heard('OB')
@@ -148,21 +148,21 @@ describe.skipIf(reason)('a real upsd', () => {
     expect((await heard('OB')).connection).toBeGreaterThan(connection)
   })
 
-  test('that has no UPS of this name', async () => {
+  test('the client reports that upsd has no UPS of the configured name', async () => {
     begin({ upsName: 'other' })
     expect(await until(({ hearing }) => hearing === 'unknown-ups')).toMatchObject({
       sentence: `upsd at 127.0.0.1:${upsd.port} has no UPS with this name.`,
     })
   })
 
-  test('to which a wrong password says nothing until it is needed', async () => {
+  test('a wrong upsd password goes unnoticed until a command needs it', async () => {
     const opened = await NutConnection.open(unit({ password: new Disclosed('wrong') }), 2_000)
     if (!opened.ok) throw new Error(opened.sentence)
     expect(await opened.value.ask('LOGIN', 'ups')).toMatchObject({ ok: false, code: 'access-denied' })
     opened.value.close()
   })
 
-  test('knows who still draws power, until that is over', async () => {
+  test('upsd lists the clients that still draw power until they log out', async () => {
     const held = begin()
     held.hold('rack', 'pve1')
     held.hold('rack', 'pve2')
@@ -174,7 +174,7 @@ describe.skipIf(reason)('a real upsd', () => {
     while ((await listed()) !== '0') await sleep(50)
   })
 
-  test('lists its commands, and says so where it knows none of that name', async () => {
+  test('the client lists the commands of the UPS, and reports an unknown command', async () => {
     const { username, password } = ADMIN
     const asked = begin({ username, password: new Disclosed(password) })
     const { commands } = await asked.commands('rack')
@@ -182,7 +182,7 @@ describe.skipIf(reason)('a real upsd', () => {
     expect(await asked.command('rack', 'no.such')).toMatchObject({ ok: false, code: 'not-supported' })
   })
 
-  test('without a certificate cannot be spoken to in secret, and then it is not spoken to', async () => {
+  test('the client does not talk to a upsd without a certificate if TLS is required', async () => {
     begin({ tls: { verify: false } })
     expect(await until(({ hearing }) => hearing !== 'heard')).toMatchObject({ hearing: 'refused' })
     expect(last()?.sentence).toContain('has no certificate')
@@ -192,14 +192,14 @@ describe.skipIf(reason)('a real upsd', () => {
 const unsealed = reason ?? missingPeers('certutil')
 if (unsealed !== undefined) console.warn(`skipped: a real upsd that encrypts: ${unsealed}`)
 
-describe.skipIf(unsealed)('a real upsd that encrypts', () => {
+describe.skipIf(unsealed)('a real upsd with TLS', () => {
   beforeAll(async () => {
     upsd = await Upsd.start(['ups'], { isEncrypted: true })
   })
   afterAll(() => upsd.stop())
   afterEach(() => watch?.close())
 
-  test('is spoken to in secret, its certificate pinned by its fingerprint or by itself, and so is each LOGIN', async () => {
+  test('the client uses TLS with a pinned fingerprint or certificate, including for each LOGIN', async () => {
     const { fingerprint256 } = new X509Certificate(upsd.certificate)
     const held = begin({ tls: { fingerprint: fingerprint256 } })
     await heard('OL')
@@ -212,14 +212,14 @@ describe.skipIf(unsealed)('a real upsd that encrypts', () => {
     await heard('OL')
   })
 
-  test('with another certificate than the pinned one is sent nothing', async () => {
+  test('nothing is sent to a upsd whose certificate differs from the pinned one', async () => {
     begin({ tls: { fingerprint: Array(32).fill('AA').join(':') } })
     const reading = await until(({ hearing }) => hearing !== 'heard')
     expect(reading).toMatchObject({ hearing: 'refused', status: [] })
     expect(reading.sentence).toContain('certificate')
   })
 
-  test('that serves two UPSes is checked for each: the pin of one opens nothing for the other', async () => {
+  test('the certificate of a upsd with two UPSes is checked for each, so one pin does not cover the other', async () => {
     const { fingerprint256 } = new X509Certificate(upsd.certificate)
     const units = [
       unit({ tls: { fingerprint: fingerprint256 } }),
@@ -245,7 +245,7 @@ describe.skipIf(reason)('a real upsd and a real upsmon', () => {
   afterAll(() => upsd.stop())
   afterEach(() => watch?.close())
 
-  test('on which we say a forced shutdown, as its primary', async () => {
+  test('the client, as the primary, sets a forced shutdown that upsmon sees', async () => {
     await begin({ username: 'primary', password: new Disclosed('primary') }).forceShutdown('rack')
     expect((await heard('FSD')).status).toContain('OL')
     await upsd.stopServer()
@@ -255,7 +255,7 @@ describe.skipIf(reason)('a real upsd and a real upsmon', () => {
     await until(({ status }) => status.includes('OL') && !status.includes('FSD'))
   })
 
-  test('on which a forced shutdown is said by upsmon, with mains present', async () => {
+  test('the client sees a forced shutdown that upsmon sets while mains power is present', async () => {
     begin()
     await heard('OL')
     upsd.forceShutdown()

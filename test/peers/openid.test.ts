@@ -49,7 +49,7 @@ async function expectRefusal(url: string, words: string) {
   expect((await browser.session()).problem).toBeUndefined()
 }
 
-it('an operator comes back to the card they wanted, and still acts after the provider has died', async () => {
+it('an operator returns to the requested card after login, and can still act after the provider has died', async () => {
   expect(await follow(await callbackFor('admin', '#/alerts/7'))).toBe(`${served.url}/#/alerts/7`)
   await provider.close()
   expect((await browser.session()).user).toEqual({ name: 'admin', role: 'operator', via: 'openid' })
@@ -57,7 +57,7 @@ it('an operator comes back to the card they wanted, and still acts after the pro
   expect(served.daemon.orders).toMatchObject([{ by: 'openid:admin' }])
 })
 
-it('a viewer comes back to nowhere but the page, and the role follows the configuration in force', async () => {
+it('a viewer is redirected only to the page after login, and the role follows the current configuration', async () => {
   expect(await follow(await callbackFor('relative', '//example.org'))).toBe(`${served.url}/#/`)
   expect(await browser.session()).toMatchObject({ mayRead: true, mayAct: false })
   for (const change of [{ viewers: [] }, { issuer: `${provider.issuer}/other` }]) {
@@ -74,7 +74,7 @@ it.each([
   expect(served.notices.join()).toContain(logged)
 })
 
-it('a callback is worthless in another browser, and a second time', async () => {
+it('a login callback is rejected in another browser, and when it is used a second time', async () => {
   const callback = await callbackFor('admin')
   const cookie = [...browser.cookies].map((pair) => pair.join('=')).join('; ')
   browser.cookies.clear()
@@ -112,7 +112,7 @@ it('a login that starts under another name moves to http.url, once', async () =>
   expect(await follow(moved)).toContain(provider.issuer)
 })
 
-it('a provider that hangs holds few calls, people are sent to the password login, and that works', async (test) => {
+it('if the provider hangs, few calls are left pending and users are sent to the password login, which works', async (test) => {
   let asked = 0
   const hung = createServer(() => asked++).listen(0, '127.0.0.1')
   test.onTestFinished(() => hung.close().closeAllConnections())

@@ -44,7 +44,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
   const service = async (property: string) =>
     (await debian.root(`systemctl show --value --property=${property} proxmox-watchdog`)).output.trim()
 
-  test('lets an ordinary user look first', async () => {
+  test('an ordinary user can try the program before installing the service', async () => {
     const look = inline('proxmox-watchdog status').replace('--watch ', '')
     const looked = await debian.owner(`${prepare}
       ${inline('proxmox-watchdog discover 1')}
@@ -60,7 +60,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     })
   })
 
-  test('ends with a service that runs, and shows it', async () => {
+  test('the documented steps end with a running service and show its status', async () => {
     const made = await debian.owner(`${prepare}\n${asService}`)
     expect(made.output).toMatch(/\nWatchdog .*dry-run/i)
     expect(made.output).toMatch(/\npve1 /)
@@ -73,7 +73,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(verified).toEqual({ code: 0, output: '' })
   })
 
-  test('the larger example starts with what is exported for the first look', async () => {
+  test('the larger example starts with the variables exported for the trial run', async () => {
     const example = '/opt/proxmox-watchdog/examples/two-supplies-and-bmc.yaml'
     const started = await debian.owner(`${prepare}
       proxmox-watchdog run --config ${example} --state-directory ./larger > log 2>&1 &
@@ -83,7 +83,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(started).toMatchObject({ code: 0, output: expect.stringContaining('strip-b') })
   })
 
-  test('a state directory for a first look ends the service permanently, and is named before', async () => {
+  test('a state directory meant for a trial run stops the service permanently, and is reported beforehand', async () => {
     const file = '/etc/proxmox-watchdog/config.yaml'
     await debian.root(`echo 'stateDirectory: ./state' >> ${file}`)
     const checked = await debian.owner(`sudo proxmox-watchdog config check ${file}`)
@@ -100,7 +100,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(fixed.code).toBe(0)
   })
 
-  test('a disk that cannot be written for a while is tried again until it can', async () => {
+  test('the service retries a temporarily read-only disk until it is writable', async () => {
     const directory = '/var/lib/proxmox-watchdog'
     await debian.root(`systemctl stop proxmox-watchdog
       mount --bind ${directory} ${directory}; mount -o remount,bind,ro ${directory}`)
@@ -111,7 +111,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(again.code).toBe(0)
   })
 
-  test('a file that only root reads is named by the check, and by the service', async () => {
+  test('a file that only root can read is reported by the check and by the service', async () => {
     const file = '/etc/proxmox-watchdog/config.yaml'
     const checked = await debian.owner(`sudo chmod 600 ${file}; sudo proxmox-watchdog config check ${file}`)
     expect(checked.output).toContain(`The service cannot read ${file}.`)

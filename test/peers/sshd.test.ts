@@ -70,16 +70,16 @@ describe.skipIf(reason)('a real sshd', () => {
       addresses: { pve1: '127.0.0.1' },
     })
 
-  test('is asked what the node looks like from inside, and its key is kept', async () => {
+  test('a node is inspected over SSH, and its host key is stored', async () => {
     expect(await shell('key').look('pve1')).toMatchObject({ ok: true, facts: { units: { 'watchdog-mux': {} } } })
     expect(readFileSync(join(folder, 'state 100%', 'known_hosts'), 'utf8')).toContain('ssh-ed25519')
   })
 
-  test('that does not know our key says so', async () => {
+  test('an sshd that does not accept our key is reported', async () => {
     expect(await shell('other').look('pve1')).toMatchObject({ ok: false, code: 'unauthorized' })
   })
 
-  test('that is another machine now is refused', async () => {
+  test('an sshd whose host key has changed is refused', async () => {
     expect(await shell('key').look('pve1')).toMatchObject({ ok: true })
     await stop()
     await serve('host2')

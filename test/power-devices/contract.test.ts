@@ -29,7 +29,7 @@ async function holding(context: TestContext, subject: Subject, options?: RigOpti
   return rig
 }
 
-test('every registered driver is held to the contract', () => {
+test('the contract tests cover every registered driver', () => {
   expect(new Set(ALL_SUBJECTS.map(({ driver }) => driver))).toEqual(new Set(Object.keys(REGISTRIES.drivers)))
 })
 
@@ -69,7 +69,7 @@ describe.concurrent('every power device', () => {
     expect(rig.switchings).toEqual(ONE_CYCLE)
   })
 
-  each('$title: an OFF whose answer is lost is read back', async (subject, context) => {
+  each('$title: the outlet is read back if the reply to an OFF is lost', async (subject, context) => {
     const rig = await hung(context, subject)
     rig.emulator.plan({ kind: 'lose-answer', count: 1 })
     await rig.until('cycle-done')
@@ -105,7 +105,7 @@ describe.concurrent('every power device', () => {
   })
 
   each(
-    '$title: after a reboot with all outlets off, only the one that is owed is turned on',
+    '$title: after a reboot with all outlets off, only the one with a pending ON is turned on',
     async (subject, context) => {
       const rig = await holding(context, subject)
       await rig.act({ kind: 'strip-reboot', strip: 'strip', outlets: 'off' })
@@ -180,20 +180,23 @@ describe.concurrent('every power device', () => {
     expect(rig.switchings).toEqual(['0 off by command'])
   })
 
-  test.for(having('hub'))('$title: the ON waits for a hub that is down, loudly', async (subject, context) => {
-    const rig = await holding(context, subject)
-    rig.emulator.setHubDown?.(true)
-    await rig.until('on-failed')
-    rig.emulator.setHubDown?.(false)
-    await rig.until('cycle-done')
-    expect(rig.switchings).toEqual([
-      '0 off by command',
-      `0 on by ${subject.has.includes('timer') ? 'timer' : 'command'}`,
-    ])
-  })
+  test.for(having('hub'))(
+    '$title: the ON waits for a hub that is down, and the wait is reported',
+    async (subject, context) => {
+      const rig = await holding(context, subject)
+      rig.emulator.setHubDown?.(true)
+      await rig.until('on-failed')
+      rig.emulator.setHubDown?.(false)
+      await rig.until('cycle-done')
+      expect(rig.switchings).toEqual([
+        '0 off by command',
+        `0 on by ${subject.has.includes('timer') ? 'timer' : 'command'}`,
+      ])
+    },
+  )
 
   test.for(having('hub'))(
-    '$title: what the hub remembers of a lost device is not a reading',
+    '$title: the hub’s cached state of a lost device does not count as a reading',
     async (subject, context) => {
       const rig = await Rig.open(context, subject)
       await rig.act({ kind: 'strip-offline', strip: 'strip' })

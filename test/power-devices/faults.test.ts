@@ -41,25 +41,28 @@ test('an unknown state is a fault from the second check on', async (context) => 
   expect(alertsOf(rig)).toContain('OutletCannotRecover')
 })
 
-test('an outlet that a device leaves out of its list is read by itself', async (context) => {
+test('an outlet that a device omits from its list is read individually', async (context) => {
   const { rig } = await rigWith(context, TasmotaServer)
   const device = Object.assign(rig.device, { listsAll: false })
   const readings = await withUnlisted(device, [], ['1', '7'], context.signal)
   expect(readings.map(({ state }) => state)).toEqual(['on', 'unknown'])
 })
 
-test.for([1, 2])('an overheated Shelly of Gen %i is not taken for a person, even once cool', async (gen, context) => {
-  const { rig, server } = await rigWith<SwitchServer>(context, gen === 1 ? ShellyGen1Server : ShellyGen2Server)
-  await rig.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
-  for (const error of ['overtemp', undefined]) {
-    Object.assign(server, { error })
-    await rig.check()
-    await rig.pass(300_000)
-  }
-  expect(alertsOf(rig)).toContain('OutletTripped')
-  expect(JSON.stringify(rig.events)).not.toContain('someone else')
-  expect(rig.switchings).toEqual(['0 off by person'])
-})
+test.for([1, 2])(
+  'the overheating shutoff of a Gen %i Shelly is not mistaken for a manual OFF, even after it has cooled',
+  async (gen, context) => {
+    const { rig, server } = await rigWith<SwitchServer>(context, gen === 1 ? ShellyGen1Server : ShellyGen2Server)
+    await rig.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
+    for (const error of ['overtemp', undefined]) {
+      Object.assign(server, { error })
+      await rig.check()
+      await rig.pass(300_000)
+    }
+    expect(alertsOf(rig)).toContain('OutletTripped')
+    expect(JSON.stringify(rig.events)).not.toContain('someone else')
+    expect(rig.switchings).toEqual(['0 off by person'])
+  },
+)
 
 test('firmware that acknowledges unknown commands is reported, and cycled without a timer', async (context) => {
   const { rig } = await rigWith(context, TasmotaServer, { isOpenBeken: true })

@@ -54,7 +54,7 @@ describe('Home Assistant', () => {
     ['only assumes the state', { isAssumed: true }, {}],
     ['set `pinDevice: false`', { isAdministrator: false }, {}],
     ['has no entity switch.typo', {}, { entity: 'switch.typo' }],
-  ] as const)('the first check says: %s', async ([words, traits, device], context) => {
+  ] as const)('the first check of Home Assistant reports: %s', async ([words, traits, device], context) => {
     const { rig } = await rigWith(context, HomeAssistantServer, traits, { device })
     expect(rig.failures).toMatchObject([{ sentence: expect.stringContaining(words) }])
   })
@@ -108,7 +108,7 @@ describe('NUT', () => {
     expect(await rig.device.turnOn('1', context.signal)).toMatchObject({ value: { state: 'on' } })
   })
 
-  test('the timer is used only where it is asked for', async (context) => {
+  test('the NUT timer is used only if it is configured', async (context) => {
     const { rig } = await rigWith(context, NutPduServer, {}, { device: { timer: undefined } })
     rig.order('cycle')
     await rig.until('cycle-done')

@@ -73,7 +73,7 @@ test('a driver that cannot search says so', async () => {
   expect(await discoverNetwork([], 'nut')).toMatchObject({ exit: 'usage' })
 })
 
-test('a name that points to itself, or any other damage, does no harm', () => {
+test('an mDNS name that points to itself, or any other malformed response, does no harm', () => {
   const read = (datagram: Buffer) => readAnnouncements(datagram, HTTP, '127.0.0.1')
   const whole = answer(ANNOUNCED[0])
   expect(read(Buffer.concat([whole.subarray(0, 12), Buffer.from([0xc0, 12])]))).toEqual([])

@@ -25,7 +25,7 @@ describe.for([ShellyGen1Server, ShellyGen2Server, TasmotaServer].map((Kind) => [
       })
     })
 
-    test('a device that wanted no login and now wants one says what to set', async (context) => {
+    test('if a device starts to require a login, the error says what to configure', async (context) => {
       const { rig, server } = await rigWith<SwitchServer>(context, Kind, { login: undefined })
       server.login = LOGIN
       await rig.check()
@@ -34,7 +34,7 @@ describe.for([ShellyGen1Server, ShellyGen2Server, TasmotaServer].map((Kind) => [
       ])
     })
 
-    test('no OFF leaves late, for an unknown outlet, or for a device that was swapped a moment ago', async (context) => {
+    test('no OFF is sent late, to an unknown outlet, or to a device that was just swapped', async (context) => {
       const { rig } = await rigWith<SwitchServer>(context, Kind)
       const off = (outlet: string, withinMs = 60_000) => rig.device.turnOff(outlet, context.signal, withinMs)
       const refused = (code: string) => ({ error: { code, mayHaveLanded: false } })
@@ -45,7 +45,7 @@ describe.for([ShellyGen1Server, ShellyGen2Server, TasmotaServer].map((Kind) => [
       expect(rig.switchings).toEqual([])
     })
 
-    test('an OFF that is to last carries no timer', async (context) => {
+    test('an OFF that is meant to last arms no timer', async (context) => {
       const { rig } = await rigWith<SwitchServer>(context, Kind)
       rig.order('off', { untilMs: 'release' })
       await rig.until('outlets-off')
@@ -139,7 +139,7 @@ describe('Tasmota', () => {
 })
 
 test.for(['shelly', 'tasmota'])(
-  '%s: what another web server answers is an error that does not quote it',
+  '%s: a response from some other web server causes an error that does not quote it',
   async (driver, context) => {
     class Stranger extends HttpSwitchServer {
       status = 200

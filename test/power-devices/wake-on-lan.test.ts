@@ -42,7 +42,7 @@ test('a host that stays off after its power cycle is woken, and not again when a
   expect(state()).toBe('standby')
 })
 
-test('outlets verify covers the packet, too', async (context) => {
+test('`outlets verify` also tests the wake-on-LAN packet', async (context) => {
   const { rig, state } = await open(context)
   rig.order('cycle', { verify: true })
   await rig.until('mapping-verified')
@@ -61,7 +61,7 @@ test.for([
   expect(rig.switchings).toEqual([])
 })
 
-test('packets go on across a restart, every 30 seconds, and end with the boot grace', async (context) => {
+test('wake-on-LAN packets continue across a restart, every 30 seconds, until the boot grace ends', async (context) => {
   const { rig, packets, state } = await open(context, { mac: 'bc:24:11:00:00:02', host: { power: [] } })
   await shutDown(rig)
   rig.order('on')
@@ -79,16 +79,19 @@ const HOLDS: Record<string, (rig: Rig) => void> = {
   },
 }
 
-test.for(Object.entries(HOLDS))('in %s the ON that is owed goes out, but no packet', async ([, hold], context) => {
-  const { rig, packets } = await open(context)
-  await rig.act({ kind: 'hang', host: 'pve1' })
-  await rig.until('outlets-off')
-  hold(rig)
-  await rig.pass(HALF_AN_HOUR_MS)
-  expect([rig.switchings.at(-1), packets]).toEqual(['0 on by command', []])
-})
+test.for(Object.entries(HOLDS))(
+  'in %s the pending ON is sent, but no wake-on-LAN packet',
+  async ([, hold], context) => {
+    const { rig, packets } = await open(context)
+    await rig.act({ kind: 'hang', host: 'pve1' })
+    await rig.until('outlets-off')
+    hold(rig)
+    await rig.pass(HALF_AN_HOUR_MS)
+    expect([rig.switchings.at(-1), packets]).toEqual(['0 on by command', []])
+  },
+)
 
-test('packets end when a person turns the outlet off', async (context) => {
+test('wake-on-LAN packets stop when a person turns the outlet off', async (context) => {
   const { rig, packets } = await open(context)
   rig.order('cycle')
   await rig.until(() => packets.length > 0)

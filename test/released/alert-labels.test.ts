@@ -27,11 +27,11 @@ function recorded(release: string, kind: 'subject' | 'situation') {
 }
 
 describe.each(['18b7c80', '3772619'])('the labels of release %s', (release) => {
-  it.each(recorded(release, 'subject'))('are kept by $name about $of', ({ name, of, labels }) => {
+  it.each(recorded(release, 'subject'))('$name about $of keeps its released labels', ({ name, of, labels }) => {
     expect(labelsOf(sight, name, of)).toMatchObject(labels)
   })
 
-  it.each(recorded(release, 'situation'))('are kept by $name when $of', ({ of, labels }) => {
+  it.each(recorded(release, 'situation'))('$name keeps its released labels when $of', ({ of, labels }) => {
     const [spec = {}, clues] = SITUATIONS[of] ?? []
     const fired = findingsIn(spec, [], clues).map((each) => ({
       ...labelsOf(sight, each.name, each.subject),

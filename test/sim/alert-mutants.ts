@@ -5,12 +5,12 @@ const OWN = 'alerts/own/'
 /** Bugs of an alert path that misses alerts, or cries wolf. */
 export const ALERT_MUTANTS: readonly Mutant[] = [
   {
-    name: 'alert after the commit',
+    name: 'an alert is stored after the commit instead of with it',
     flaws: { announcesAfterCommit: true },
     first: 'alerts: a crash right after',
   },
   {
-    name: 'no announcement of a cycle',
+    name: 'a cycle is not announced',
     edits: edit(
       `${OWN}discover.ts`,
       'if (isNew && isCycle(operation) && hasCut(operation))',
@@ -19,7 +19,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     first: 'alerts: an outage',
   },
   {
-    name: 'a cycle is announced when it is off already',
+    name: 'a cycle is announced only after the outlet is off',
     edits: edit(
       `${OWN}operation-conditions.ts`,
       'for (const { offCommittedAt } of legs) if (offCommittedAt !== undefined)',
@@ -34,7 +34,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
       '    everyTime: true,\n  },\n  ProxmoxPowerCycleFailed',
       '  },\n  ProxmoxPowerCycleFailed',
     ),
-    first: 'alerts: cycles are reported',
+    first: 'alerts: every cycle is reported',
   },
   {
     name: 'an OFF on request is not announced',
@@ -43,21 +43,21 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
       "operation !== undefined && operation.kind === 'off' &&",
       'operation !== undefined && false &&',
     ),
-    first: 'alerts: what is off on request',
+    first: 'alerts: a host that is off',
   },
   {
-    name: 'what is off on request alarms',
+    name: 'a host that is off on request raises an alert',
     edits: edit(
       'power/in-hands.ts',
       'return (takenBy !== undefined && isTakenOver(host, takenBy)) ||',
       'return false &&',
     ),
-    first: 'alerts: what is off on request',
+    first: 'alerts: a host that is off',
   },
   {
-    name: 'a host that boots alarms',
+    name: 'a host that is booting raises an alert',
     edits: edit(`${OWN}condition.ts`, 'return this.#isBooting(host) || this.#isSwitched(host)', 'return false'),
-    first: 'alerts: what is off on request',
+    first: 'alerts: a host that is off',
   },
   {
     name: 'a host may boot for ever',
@@ -66,24 +66,24 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
       'if (until === undefined || reached(until, this.now))',
       'if (until === undefined)',
     ),
-    first: 'alerts: what is off on request',
+    first: 'alerts: a host that is off',
   },
   {
-    name: 'pending forgotten at restart',
+    name: 'pending alerts are forgotten at a restart',
     edits: edit(
       'state/initial.ts',
       '...snapshot,',
       "...snapshot, alerts: Object.fromEntries(Object.entries(snapshot.alerts).filter(([, { state }]) => state !== 'pending')),",
     ),
-    first: 'alerts: one that waits',
+    first: 'alerts: a pending alert survives',
   },
   {
-    name: 'firing forgotten at restart',
+    name: 'firing alerts are forgotten at a restart',
     edits: edit('state/initial.ts', '...snapshot,', '...snapshot, alerts: {},'),
     first: 'alerts: a restart neither',
   },
   {
-    name: 'resolves on unknown',
+    name: 'an alert resolves when its condition is unknown',
     edits: edit(
       `${OWN}host-conditions.ts`,
       "if (now?.verdict !== 'down') return 'unsure'",
@@ -101,22 +101,22 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     first: 'alerts: a hold',
   },
   {
-    name: 'flap damping off',
+    name: 'flap damping is off',
     edits: edit(`${OWN}lifecycle.ts`, 'known.alert.everyTime !== true && flaps(sight, record)', 'false'),
-    first: 'alerts: what comes and goes',
+    first: 'alerts: a flapping alert keeps',
   },
   {
-    name: 'flap damping for ever',
+    name: 'flap damping never ends',
     edits: edit(`${OWN}lifecycle.ts`, 'sight.sinceMs(at) < FLAPS_WITHIN_MS', 'at !== undefined'),
-    first: 'alerts: what comes and goes',
+    first: 'alerts: a flapping alert keeps',
   },
   {
     name: 'disabled ignored',
     edits: edit(`${OWN}update.ts`, 'return state.policy.disabledAlerts?.includes(name) === true', 'return false'),
-    first: 'alerts: one that is disabled',
+    first: 'alerts: a disabled alert is',
   },
   {
-    name: 'a failing ON calls nobody',
+    name: 'a failing ON raises no urgent alert',
     edits: edit(
       `${OWN}operation-conditions.ts`,
       "  if (operation.onFailedTold === true || operation.barrier === 'stuck') return true\n",
@@ -125,17 +125,17 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     first: 'alerts: an ON that fails',
   },
   {
-    name: 'an overdue ON calls nobody',
+    name: 'an overdue ON raises no urgent alert',
     edits: edit(`${OWN}operation-conditions.ts`, 'return leftMs <= 0', 'return false'),
     first: 'alerts: an outlet that is off',
   },
   {
-    name: 'what was reported to an earlier process ends with it',
+    name: 'a problem reported to an earlier process is resolved by the restart',
     edits: edit(`${OWN}lifecycle.ts`, 'QUIET_AFTER_FLAPS_MS : known.alert.keepFiringMs', 'QUIET_AFTER_FLAPS_MS : 0'),
     first: 'alerts: a breadcrumb that cannot',
   },
   {
-    name: 'what is owed an ON by nobody never ends',
+    name: 'the alert about an orphaned pending ON never resolves',
     edits: edit(`${OWN}announce.ts`, "if (input.kind === 'started') forgetProcess(sight)", 'void forgetProcess'),
     first: 'alerts: a breadcrumb',
   },
@@ -146,7 +146,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
       "    if (host === undefined) return 'ended'\n    return sight",
       "    if (host === undefined) return 'unsure'\n    return sight",
     ),
-    first: 'alerts: a host that a reload',
+    first: 'alerts: the alerts of a host',
   },
   {
     name: 'noted after its end',
@@ -158,7 +158,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     first: 'alerts: an outage',
   },
   {
-    name: 'what is steady is never judged again',
+    name: 'a steady alert is never evaluated again',
     edits: edit(
       `${OWN}lifecycle.ts`,
       'return isSame && !condition.isTouched(before, state, record.subject)',

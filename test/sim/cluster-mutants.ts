@@ -3,16 +3,16 @@ import { edit, type Mutant } from './mutant.ts'
 /** Bugs in how the words of a cluster's nodes are judged. */
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
-    name: 'the word of a node without quorum is taken',
+    name: 'the view of a node without quorum is trusted',
     edits: edit(
       'cluster/peers-word.ts',
       'const heard = quorate.length > 0 ? quorate',
       'const heard = quorate.length === 0 ? quorate',
     ),
-    first: 'cluster: a node without quorum',
+    first: 'cluster: the view of a',
   },
   {
-    name: 'old views believed',
+    name: 'stale views are trusted',
     edits: [
       ...edit(
         'cluster/freshness.ts',
@@ -21,7 +21,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
       ),
       ...edit('guards/cluster.ts', 'VIEW_FRESH_MS = 60_000', 'VIEW_FRESH_MS = 60_000_000'),
     ],
-    first: 'cluster: all endpoints unresponsive',
+    first: 'cluster: nothing is cut while',
   },
   {
     name: 'the first view is enough, whatever the others say',
@@ -29,7 +29,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
       ...edit('cluster/feeds.ts', 'viewsDisagree: doubt,', 'viewsDisagree: undefined,'),
       ...edit('cluster/peers-word.ts', 'seenBy: heard.filter(', 'seenBy: heard.slice(0, 1).filter('),
     ],
-    first: 'cluster: old words',
+    first: 'cluster: a stale view from',
   },
   {
     name: 'HA that deals with a dead node holds the node itself',
@@ -41,17 +41,17 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     first: 'cluster: the fence of a hung node',
   },
   {
-    name: 'storage that is gone is not minded',
+    name: 'unavailable storage is ignored',
     edits: edit('cluster/feeds.ts', 'storageTrouble: storageTrouble(model),', 'storageTrouble: undefined,'),
     first: 'cluster: a shared storage',
   },
   {
     name: 'a clean stop is forgotten with the node',
     edits: edit('cluster/feeds.ts', '!there.has(node)))', 'there.has(node)))'),
-    first: 'cluster: a clean stop',
+    first: 'cluster: a node that was',
   },
   {
-    name: 'the way into a reboot counts as maintenance for ever',
+    name: 'the shutdown before a reboot counts as maintenance indefinitely',
     edits: edit(
       'cluster/judge-nodes.ts',
       'maintenanceWanted === undefined || isThere === true',
@@ -60,8 +60,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     first: 'cluster: a reboot with the policy to migrate',
   },
   {
-    name: 'nodes that do not see each other are believed about a third',
+    name: 'nodes that do not see each other are trusted about a third node',
     edits: edit('cluster/peers-word.ts', 'heard.every(', 'heard.some('),
-    first: 'cluster: with quorum nowhere',
+    first: 'cluster: nothing is cut if',
   },
 ]

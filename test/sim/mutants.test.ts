@@ -28,13 +28,13 @@ function killerOf(mutant: Mutant, under: Under): string | undefined {
 /** The core itself lives through all of them in scenarios.test.ts: here it is enough that a copy does as it does. */
 const A_FEW = SCENARIOS.filter((_scenario, index) => index % 8 === 0)
 
-test('a copy without a bug is noticed by nobody', async () => {
+test('an unmodified copy of the core passes the scenarios', async () => {
   const core = await mutate(NO_BUG)
   for (const { name, run } of A_FEW) expect([name, failureOf(() => run({ core }))]).toEqual([name, undefined])
 })
 
-describe('bugs that must be noticed', () => {
-  test.each(MUTANTS)('$name', async (mutant) => {
+describe('mutants of the core', () => {
+  test.each(MUTANTS)('the simulation detects the mutant: $name', async (mutant) => {
     const core = await mutate(mutant)
     const killer = killerOf(mutant, { core, flaws: mutant.flaws })
     console.log(`${mutant.name}: killed by ${killer ?? 'nobody'}`)

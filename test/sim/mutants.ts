@@ -9,10 +9,10 @@ const OFF = 'operations/turning-off.ts'
 
 /** Kept: each must be killed by a story or a random night. One that no longer applies fails as well. */
 const KEPT: readonly Mutant[] = [
-  { name: 'send before commit', flaws: { sendsBeforeCommit: true }, first: 'a hung host' },
-  { name: 'ON needs a commit', flaws: { onNeedsCommit: true }, first: 'with the disk full' },
+  { name: 'a command is sent before the commit', flaws: { sendsBeforeCommit: true }, first: 'a hung host' },
+  { name: 'ON needs a commit', flaws: { onNeedsCommit: true }, first: 'on a full disk no' },
   {
-    name: 'timeout taken as failed',
+    name: 'a timeout counts as a failure',
     edits: edit(
       'operations/results.ts',
       "const sent = result.outcome !== 'not-sent' && result.outcome !== 'failed'",
@@ -30,21 +30,21 @@ const KEPT: readonly Mutant[] = [
     first: 'a hung host',
   },
   {
-    name: 'no reading at restart',
+    name: 'the outlet is not read at a restart',
     edits: edit(
       'restart.ts',
       'const mayLand = out && leg.offCommittedAt !== undefined',
       'const mayLand = out && false',
     ),
-    first: 'a crash after the OFF',
+    first: 'after a crash between an',
   },
   {
-    name: 'counter in memory',
+    name: 'the cycle counter is kept only in memory',
     edits: edit('state/initial.ts', '...snapshot,', '...snapshot, hosts: {},'),
     first: 'budgets survive',
   },
   {
-    name: 'mustBeOnBy in memory',
+    name: 'mustBeOnBy is kept only in memory',
     edits: edit('operations/checking.ts', '? { mustBeOnBy', '&& false ? { mustBeOnBy'),
     first: 'a hung host',
   },
@@ -70,19 +70,19 @@ const KEPT: readonly Mutant[] = [
         to: "draft.put('intents', operation.id, undefined) || (",
       },
     ],
-    first: 'the request behind',
+    first: 'the outlet is turned on',
   },
   {
-    name: 'stale evidence accepted',
+    name: 'stale evidence is accepted',
     edits: edit(
       'evidence/observe.ts',
       'return evidence.every(isFresh) ? evidence : evidence.filter(isFresh)',
       'return evidence',
     ),
-    first: 'a round that was asked',
+    first: 'a probe round that began',
   },
   {
-    name: 'no final probe',
+    name: 'the final probe is skipped',
     edits: edit(
       'power/arbiter.ts',
       '(isAutomatic || request.verifiesMapping === true || seemsDead(draft, request.target))',
@@ -91,41 +91,41 @@ const KEPT: readonly Mutant[] = [
     first: 'a hung host',
   },
   {
-    name: 'an OFF on an old look',
+    name: 'an OFF is sent on a stale probe',
     edits: edit('operations/turning-off.ts', ' || !lookIsFresh(draft, operation)) return', ') return'),
-    first: 'an OFF that the device refuses',
+    first: 'after the device refuses an OFF',
   },
   {
-    name: 'nobody looks while a slow OFF runs',
+    name: 'the host is not probed while a slow OFF runs',
     edits: edit(OFF, '  else watchForLife(draft, current)\n', ''),
     first: 'a host that comes back while its slow OFF runs',
   },
   {
-    name: 'a host that came back is cut on an order from before',
+    name: 'a host that came back is cut on an earlier request',
     edits: edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
-    first: 'a dead host that comes back before',
+    first: 'a dead host keeps its power if',
   },
   {
-    name: 'non-quorate peers believed',
+    name: 'peers without quorum are trusted',
     edits: edit('guards/cluster.ts', 'return votes < neededVotes ? undefined', 'return votes < 9 ? undefined'),
-    first: 'cluster: one of two nodes has the QDevice',
+    first: 'cluster: one of two nodes is not cut',
   },
   {
-    name: 'unknown left out of storm',
+    name: 'hosts in an unknown state do not count towards a storm',
     edits: edit(
       'guards/storm.ts',
       "=> now?.verdict === 'up' && now.failures === 0",
       "=> now?.verdict === 'unknown' || (now?.verdict === 'up' && now.failures === 0)",
     ),
-    first: 'storm: hosts of which nothing',
+    first: 'storm: hosts in an unknown',
   },
   {
-    name: 'identity unchecked at ON',
+    name: 'the identity is not checked at an ON',
     edits: edit(ON, "  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')\n", ''),
     first: 'a hung host',
   },
   {
-    name: 'identity unchecked at OFF after a restart',
+    name: 'the identity is not checked at an OFF after a restart',
     edits: edit(OFF, "  if (leg.identityOk !== true) return issue(draft, operation, index, 'identify')\n", ''),
     first: 'an operator’s cycle that restarts',
   },
@@ -142,21 +142,21 @@ const KEPT: readonly Mutant[] = [
     first: 'the result of a command from before',
   },
   {
-    name: 'second supply left on',
+    name: 'the second supply is left on',
     edits: edit(
       OFF,
       "if (current.legs.every(({ step, command }) => step === 'off'",
       "if (current.legs.some(({ step, command }) => step === 'off'",
     ),
-    first: 'two supplies',
+    first: 'two supplies are both verified',
   },
   {
-    name: 'second supply left off',
+    name: 'the second supply is left off',
     edits: edit(ON, 'if (current.legs.every(isDone))', 'if (current.legs.some(isDone))'),
-    first: 'half of two supplies cannot',
+    first: 'if one of two supplies',
   },
   {
-    name: 'timer armed under a lasting OFF',
+    name: 'the timer stays armed during a lasting OFF',
     edits: [
       {
         file: 'operations/holding.ts',
@@ -172,7 +172,7 @@ const KEPT: readonly Mutant[] = [
     first: 'an operator’s OFF during',
   },
   {
-    name: 'hold on the wall clock',
+    name: 'the off hold uses the wall clock',
     edits: edit(
       'operations/holding.ts',
       'if (allOffAt.bootId === draft.now.bootId) return full',
@@ -181,7 +181,7 @@ const KEPT: readonly Mutant[] = [
     first: 'a wall clock that jumps ahead in the hold',
   },
   {
-    name: 'acknowledgement taken as success',
+    name: 'an acknowledgement counts as success',
     edits: [
       {
         file: 'operations/results.ts',
@@ -197,7 +197,7 @@ const KEPT: readonly Mutant[] = [
     first: 'an acknowledged OFF',
   },
   {
-    name: 'one at a time per strip only',
+    name: 'cycles are serialized only per strip',
     edits: edit('guards/power.ts', 'if (isSettled(operation) && !sharesDevice', 'if (!sharesDevice'),
     first: 'two hosts on two strips',
   },
@@ -218,12 +218,12 @@ const KEPT: readonly Mutant[] = [
   }
   const names = new Set(`,
     ),
-    first: 'a reload cannot retarget',
+    first: 'a reload can neither retarget',
   },
   {
     name: 'a suspend counts as failures',
     edits: edit('evidence/observe.ts', 'if (monoGap > limit || wallGap > limit) {', 'if (draft === undefined) {'),
-    first: 'a process that stood still',
+    first: 'a suspended process discards its',
   },
   // Bugs that were made, or nearly.
   {
@@ -247,24 +247,24 @@ const KEPT: readonly Mutant[] = [
       'offMayLandUntil: later(draft.now, slowestMs(draft, operation.legs[index] as Leg)),',
       'offMayLandUntil: undefined,',
     ),
-    first: 'an OFF that is doubled',
+    first: 'a duplicated OFF that lands',
   },
   {
-    name: 'an OFF in flight is forgotten when the operation has turned back before a restart',
+    name: 'an OFF in flight is forgotten if the operation was rolled back before a restart',
     edits: edit(
       'restart.ts',
       "const out = leg.step === 'turning-off' || leg.command !== undefined",
       "const out = leg.step === 'turning-off'",
     ),
-    first: 'an OFF in flight when',
+    first: 'the outlet ends up on after',
   },
   {
     name: 'breadcrumbs are ignored',
     edits: edit('restart.ts', '    else honour(draft, crumb)\n', ''),
-    first: 'with the database lost',
+    first: 'after the database is lost',
   },
   {
-    name: 'a breadcrumb is honoured against a person',
+    name: 'a breadcrumb overrides a manual OFF',
     edits: edit(
       'restart.ts',
       'if (record?.offOnPurpose !== undefined || record?.personOffSince !== undefined) return true',
@@ -273,46 +273,46 @@ const KEPT: readonly Mutant[] = [
     first: 'a breadcrumb whose outlet a person',
   },
   {
-    name: 'life from before the ON ends the boot grace',
+    name: 'a reply from before the ON ends the boot grace',
     edits: edit('recovery/recover.ts', '    livesSinceOn(host, record.bootGraceUntil, now) &&\n', ''),
     first: 'an operator’s cycle with a short hold',
   },
   {
-    name: 'no startup-grace after a standstill',
+    name: 'there is no startup grace after a suspension',
     edits: edit('evidence/observe.ts', '      graceFrom: draft.now,\n', ''),
-    first: 'a process that stood still',
+    first: 'a suspended process discards its',
   },
   {
-    name: 'a person’s ON is fought',
+    name: 'a manual ON is undone',
     edits: edit('power/outlets.ts', '    endRequest(draft, before.offOnPurpose.claim)\n', ''),
-    first: 'a person who turns on what',
+    first: 'a manual ON ends an operator’s',
   },
   {
-    name: 'a stale look overrules a command’s reading',
+    name: 'a stale poll overrules a command’s reading',
     edits: edit(
       'power/outlets.ts',
       'identityOk === false ? {} : newerThan(before.readings, taken)',
       'identityOk === false ? {} : taken',
     ),
-    first: 'a look that is older',
+    first: 'a poll that is older',
   },
   {
     name: 'an order that ended with a clock in 1970 lasts for ever',
     edits: edit('power/requests.ts', ' && !outlasted(draft, request, end)', ''),
-    first: 'with a clock that was set back',
+    first: 'an operator’s OFF for two hours lasts',
   },
   {
     name: 'a hold in 1970 lasts for ever',
     edits: edit('operations/holding.ts', 'return byWall.monoMs < fromStart.monoMs ? byWall : fromStart', 'return full'),
-    first: 'a reboot into 1970',
+    first: 'after a reboot into 1970',
   },
   {
-    name: 'a power operation that was given up is made again at once',
+    name: 'an abandoned power operation is retried immediately',
     edits: edit('recovery/recover.ts', '    if (leftMs > 0) return draft.wakeIn(leftMs)\n', ''),
-    first: 'a power operation that is given up',
+    first: 'a power operation that is abandoned repeatedly',
   },
   {
-    name: 'a hold is reported only once in a life',
+    name: 'a hold is reported only the first time',
     edits: edit('operations/checking.ts', '      heldTold: undefined,\n', ''),
     first: 'paused: a second hold',
   },
@@ -323,22 +323,22 @@ const KEPT: readonly Mutant[] = [
       "  if (draft.state.claims[operation.claim.id]?.goal === 'cycle') endRequest(draft, operation.claim.id)\n",
       '',
     ),
-    first: 'an operator’s OFF that took over',
+    first: 'a cycle does not resume after',
   },
   {
     name: 'an untouched outlet is turned on with the others',
     edits: edit(OFF, "leg.offCommittedAt === undefined ? 'on' : 'turning-on'", "'turning-on'"),
-    first: 'half of two supplies: a person',
+    first: 'two supplies: a person turns one',
   },
   {
     name: 'an untouched outlet whose device is another one is turned on',
     edits: edit('operations/results.ts', " && leg.step !== 'on') {", ') {'),
-    first: 'half of two supplies: another device',
+    first: 'two supplies: nothing is turned on',
   },
   {
     name: 'the canary of the last storm goes on',
     edits: edit('evidence/observe.ts', '      stormCanary: undefined,\n', ''),
-    first: 'storm: the next storm',
+    first: 'storm: a new storm does',
   },
 ]
 
@@ -346,8 +346,8 @@ const KEPT: readonly Mutant[] = [
 const STORY_OF: Partial<Record<GuardCode, string>> = {
   'cycle-limit': 'five cycles',
   'protected-outlet': 'a protected outlet',
-  'mapping-suspect': 'a host that answers while its outlet is off',
-  'store-unavailable': 'with the disk full nothing is begun',
+  'mapping-suspect': 'if a host responds while its outlet is off',
+  'store-unavailable': 'on a full disk no cycle starts',
 }
 
 /** Each guard that never refuses. `dry-run` of the whole list: no guard is without its story. Those about other instances are in pair/. */

@@ -7,7 +7,9 @@ import { liveThrough } from './night.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 1_200)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`${RUNS} random nights: safe at every step, and healthy in the end`, { timeout: 3_600_000 }, () => {
+test(`in ${RUNS} random nights every step is safe, and every host is healthy in the end`, {
+  timeout: 3_600_000,
+}, () => {
   fc.assert(
     fc.property(arbitraryNight, (night) => {
       liveThrough(night)
@@ -16,7 +18,7 @@ test(`${RUNS} random nights: safe at every step, and healthy in the end`, { time
   )
 })
 
-test('the same night twice is the same story', () => {
+test('simulating the same night twice gives the same result', () => {
   for (const night of fc.sample(arbitraryNight, { numRuns: 20, seed: SEED })) {
     const [first, second] = [liveThrough(night), liveThrough(night)]
     expect(second.events).toEqual(first.events)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { MINUTE, SECOND, threeHosts } from './setup.ts'
 import { Simulation } from './simulation.ts'
 
-test('a host that is renamed while its outlet is off has its boot grace under the new name', () => {
+test('a host that is renamed while its outlet is off keeps its boot grace under the new name', () => {
   const setup = threeHosts()
   const sim = new Simulation({ setup })
   sim.start()

@@ -2,6 +2,6 @@ import { describe, test } from 'vitest'
 import { realCore } from './core.ts'
 import { SCENARIOS } from './scenarios/scenarios.ts'
 
-describe('stories with a known end', () => {
+describe('scenarios with a known outcome', () => {
   test.each(SCENARIOS)('$name', ({ run }) => run({ core: realCore }))
 })

@@ -62,7 +62,7 @@ async function openChannel({ onTestFinished }: TestContext, address: string) {
 }
 
 describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () => {
-  test('from one instance to two, through a restore of etcd and of a backup, and back to one', async (context) => {
+  test('a deployment grows from one instance to two, survives restores of etcd and of a backup, and shrinks to one again', async (context) => {
     const { expect } = context
     const { site, etcd, pair } = await open(context)
     const targets = async (daemon: DaemonProcess) => (await daemon.status()).requests.map(({ target }) => target)
@@ -119,7 +119,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     expect([last.pair, last.mode, last.requests]).toMatchObject([undefined, 'act', [{ reason: 'new disks' }]])
   })
 
-  test('silences and firing alerts go to the successor, and a full etcd is reported', async (context) => {
+  test('a new leader inherits silences and firing alerts, and a full etcd is reported', async (context) => {
     const { expect } = context
     const { site, etcd, pair } = await open(context, {}, ['--quota-backend-bytes=2000000'])
     const { heard, as } = await openChannel(context, site.address)
@@ -171,7 +171,7 @@ describe.skipIf(reason).concurrent('several real watchdogs on a real etcd', () =
     expect(site.lab.state().cuts).toEqual([])
   })
 
-  test('successors carry on a power failure, and know of a disarmed node watchdog', async (context) => {
+  test('a new leader continues the power failure plan and knows about a disarmed node watchdog', async (context) => {
     const { expect } = context
     const spec = homeLabWithUps()
     const upses = spec.upses?.map((ups) => ({ ...ups, capacityWattHours: 100 * ups.capacityWattHours }))

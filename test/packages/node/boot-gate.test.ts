@@ -38,7 +38,7 @@ describe.skipIf(noHost)('the boot gate under systemd', () => {
       systemctl reset-failed; rm -f /run/${NAME}/gate /run/pvesm-hangs; : >/var/log/guests; echo active >/etc/nas-state`)
   })
 
-  test('storage that is ready holds nothing up, nor does one of other nodes', async () => {
+  test('the boot gate waits neither for storage that is ready nor for storage of other nodes', async () => {
     const log = await boot({ GATE_STORAGES: 'nas elsewhere', GATE_PORTS: `127.0.0.1:${nas.port}` })
     expect(log).toContain('nas reachable (storage active) after 1 attempt\n')
     expect(log).toContain('reachable (port open)')
@@ -46,7 +46,7 @@ describe.skipIf(noHost)('the boot gate under systemd', () => {
     expect(await node.gauges()).toMatch(/boot_gate_timed_out 0\n[\s\S]*boot_gate_attempts 1\n/)
   })
 
-  test('a NAS that comes, goes and comes again is waited for until it stays', async () => {
+  test('the boot gate waits for a flapping NAS until it stays up', async () => {
     nas.middleware = [false, true, false, true]
     const log = await boot({ GATE_TRUENAS: `127.0.0.1:${nas.port}` })
     expect(log.match(/\(HTTP.*|everything is ready/g)).toEqual([
@@ -72,7 +72,7 @@ describe.skipIf(noHost)('the boot gate under systemd', () => {
     expect(await node.status()).toMatch(/not ready now: \S+\/ \(HTTP 302\), \S+\/api\/none \(HTTP 404\)\n/)
   })
 
-  test('storage that never comes: the guests start, with an alarm that the watchdog understands', async () => {
+  test('if storage never becomes ready, the guests start with an alarm that the watchdog understands', async () => {
     node.write('/etc/nas-state', 'inactive')
     const log = await boot({
       GATE_TIMEOUT: 1,
@@ -119,7 +119,7 @@ describe.skipIf(noHost)('the boot gate under systemd', () => {
     },
   )
 
-  test('in mid-boot a start by hand goes through, and an upgrade leaves the gate waiting', async () => {
+  test('a manual start during boot goes through, and an upgrade leaves the gate waiting', async () => {
     await bootIntoWaiting()
     const gate = () => node.must(`systemctl show -p MainPID -p ActiveState ${NAME}-boot-gate`)
     const before = await gate()

@@ -67,11 +67,11 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
     ['configure pve1 --yes', {}, 'no', 'not installed on pve1'],
     ['status', {}, 'no', 'not installed'],
     ['remove pve1 --yes', {}, 'ok', 'nothing to change'],
-  ])('`nodes %s` with %j ends with %s', async (line, more, exit, words) => {
+  ])('`nodes %s` with %j exits with %s', async (line, more, exit, words) => {
     expect(await nodes(line, more)).toEqual(ends(exit, words))
   })
 
-  test('another user than root, another system than Proxmox and a busy dpkg are refused; nothing has changed', async () => {
+  test('a non-root user, a system other than Proxmox and a busy dpkg are refused without any change', async () => {
     expect(await nodes('install pve1 --yes', {}, 'owner')).toEqual(ends('no', 'this needs root'))
     await node.must('chmod -x /usr/bin/pveversion')
     expect(await nodes('install pve1 --yes')).toEqual(ends('no', 'is not a Proxmox VE node'))
@@ -101,7 +101,7 @@ describe.skipIf(noHost)('`nodes` over real SSH', () => {
     expect(statSync(join(node.folder, 'state/known_hosts')).uid).toBe(4711)
   })
 
-  test('configure writes what status reports as different, and text stays text', async () => {
+  test('configure writes the settings that status reports as different, and treats text literally', async () => {
     const textfileDirectory = `/srv/Anna's "gauges" $HOME \`id\` \\n`
     const changed = { nodes: { ...NODES, networkRescue: { enabled: false }, textfileDirectory } }
     expect(await nodes('status pve1', changed)).toEqual(ends('no', 'differ from the configuration'))

@@ -125,7 +125,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
     await node.must('ip link del vmbr1.5; ip link del card.6')
   })
 
-  test('of two rescues at once only one acts', async () => {
+  test('only one of two concurrent rescues acts', async () => {
     const output = await node.must(`${LOSE}; ${NAME} rescue & ${NAME} rescue; wait`)
     expect(output.match(/restored|RTNETLINK|Error/g)).toEqual(['restored'])
     const locked = `rm ${RUN}/rescued-at; ${LOSE}; exec 5<${RUN}/rescue.lock; flock 5`
@@ -144,7 +144,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
     expect(await rescue('kill -0 $(cat /run/dhcp-client)')).toBe('')
   })
 
-  test('a rescue that does not help raises one alarm, and reloads no more after 3 failures', async () => {
+  test('a rescue that does not help raises one alarm, and stops reloading after 3 failures', async () => {
     await node.must(`rm /run/dhcp-server; ${LOSE_LEASE}; systemctl start ${NAME}-rescue`)
     expect(nodeReports('pve1', (await node.journal()).split('\n'))).toMatchObject([{ code: 'network-rescue-failed' }])
     expect(await rescue(`rm ${RUN}/rescued-at; echo 3 >${RUN}/rescue-failures`)).toMatch(
@@ -156,7 +156,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
   test.each([
     ['disconnect guests', "sed -i '/condone/d' /etc/network/interfaces; touch /run/network/.lock"],
     ['also apply edits', "touch -d '1 minute' /etc/network/interfaces"],
-  ])('ifreload is not run where it would %s', async (words, commands) => {
+  ])('ifreload is not run if it would %s', async (words, commands) => {
     expect(await rescue(`${LOSE_LEASE}; ${commands}`)).toContain(`ifreload -a would ${words}`)
     expect(await reloads()).toBe('')
   })

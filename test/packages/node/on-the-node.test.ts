@@ -46,7 +46,7 @@ describe.skipIf(noHost)('the package, installed by hand', () => {
       `touch /boot/vmlinuz-${newer}; ${needrestart(newer, 3)}; uname -r >/etc/kernel/proxmox-boot-pin`,
       [],
     ],
-  ])('node_reboot_required with %s', async (_, commands, reasons) => {
+  ])('node_reboot_required has the right value with %s', async (_, commands, reasons) => {
     await node.must(
       `rm -f /boot/vmlinuz-* /run/reboot-required /usr/sbin/needrestart; touch /boot/vmlinuz-$(uname -r); ${commands}`,
     )

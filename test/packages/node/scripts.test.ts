@@ -39,13 +39,17 @@ ${[NEW, MIDDLE, OLD].map((kernel) => entry('\t', `Linux ${kernel}`, `gnulinux-${
     ['the pinned one', { 'etc/kernel/proxmox-boot-pin': OLD }, OLD],
     ['the one pinned for one boot', { 'etc/kernel/proxmox-boot-pin': OLD, 'etc/kernel/next-boot-pin': MIDDLE }, MIDDLE],
     ['not a pinned one that was removed', { 'etc/kernel/proxmox-boot-pin': '5.15.1-1-pve' }, NEW],
-    ['that of GRUB by number', grub('1>2'), OLD],
-    ['that of GRUB by id', grub(`gnulinux-advanced>gnulinux-${MIDDLE}`), MIDDLE],
-    ['that of GRUB by saved title', grub(`\${saved_entry}`, `saved_entry=Advanced options>Linux ${OLD}`), OLD],
-    ['that of grub-reboot', grub('1>2', 'next_entry=1>1'), MIDDLE],
-    ['the first of GRUB where its default is gone', grub('1>7'), NEW],
-    ['not that of a GRUB that does not boot', { ...grub('1>2'), 'etc/kernel/proxmox-boot-uuids': 'AB-CD\n' }, NEW],
-  ])('is %s', (_, files, expected) => {
+    ['GRUB’s default, given by number', grub('1>2'), OLD],
+    ['GRUB’s default, given by id', grub(`gnulinux-advanced>gnulinux-${MIDDLE}`), MIDDLE],
+    ['GRUB’s default, given by saved title', grub(`\${saved_entry}`, `saved_entry=Advanced options>Linux ${OLD}`), OLD],
+    ['the one set by grub-reboot', grub('1>2', 'next_entry=1>1'), MIDDLE],
+    ['GRUB’s first entry if its default is gone', grub('1>7'), NEW],
+    [
+      'not GRUB’s default if GRUB is not the boot loader',
+      { ...grub('1>2'), 'etc/kernel/proxmox-boot-uuids': 'AB-CD\n' },
+      NEW,
+    ],
+  ])('the kernel of the next boot is %s', (_, files, expected) => {
     const root = mkdtempSync(join(tmpdir(), 'watchdog-kernels-'))
     onTestFinished(() => rmSync(root, { recursive: true }))
     const kernels = Object.fromEntries([NEW, MIDDLE, OLD].map((kernel) => [`boot/vmlinuz-${kernel}`, '']))

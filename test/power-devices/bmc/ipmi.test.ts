@@ -48,7 +48,7 @@ describe.skipIf(reason)('the ipmi driver', () => {
     expect(await device.turnOff('', never, 1900)).toMatchObject({ value: { state: 'off' } })
   })
 
-  test('a BMC without a GUID is known by its address', async () => {
+  test('a BMC without a GUID is identified by its address', async () => {
     const device = await open({ guidStatus: 0xc1 })
     expect(await device.identify(never)).toMatchObject({ value: { deviceId: expect.stringContaining(ADDRESS) } })
   })

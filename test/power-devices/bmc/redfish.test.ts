@@ -27,26 +27,29 @@ async function open(traits: Partial<RedfishServer> = {}, more: object = {}) {
   }
 }
 
-test.for([undefined, 'Node3'])('of several systems none is guessed (system: %s)', async (system) => {
-  const { turnOff, powers } = await open({ systemCount: 2 }, { system })
-  expect(await turnOff()).toMatchObject(failure('refused', 'set system to one of Node1, Node2'))
-  expect(powers()).toEqual([true, true])
-})
+test.for([undefined, 'Node3'])(
+  'the driver does not guess which of several systems to use (system: %s)',
+  async (system) => {
+    const { turnOff, powers } = await open({ systemCount: 2 }, { system })
+    expect(await turnOff()).toMatchObject(failure('refused', 'set system to one of Node1, Node2'))
+    expect(powers()).toEqual([true, true])
+  },
+)
 
-test('of several systems the configured one is switched', async () => {
+test('the driver switches the configured one of several systems', async () => {
   const { turnOff, powers } = await open({ systemCount: 2 }, { system: 'Node2' })
   await turnOff()
   expect(powers()).toEqual([true, false])
 })
 
-test('a BMC that knows only ForceOn is turned on, and its refusal to do so twice is no failure', async () => {
+test('a BMC that supports only ForceOn is turned on, and its refusal of a second ForceOn is not a failure', async () => {
   const { device, turnOff } = await open({ resetTypes: ['ForceOn', 'ForceOff'] })
   expect(await turnOff()).toMatchObject({ value: { state: 'off' } })
   expect(await device.turnOn('', never)).toMatchObject({ value: { state: 'on' } })
   expect(await device.turnOn('', never)).toMatchObject({ value: { state: 'on' } })
 })
 
-test('a BMC that knows only ForceOn and does not list its types is turned on', async () => {
+test('a BMC that supports only ForceOn and does not list its reset types is turned on', async () => {
   const Actions = { '#ComputerSystem.Reset': { target: '/redfish/v1/Systems/Node1/Actions/ComputerSystem.Reset' } }
   const { device, turnOff } = await open({ resetTypes: ['ForceOn', 'ForceOff'], overrides: { Actions } })
   await turnOff()
@@ -60,7 +63,7 @@ test.for(['', `https://${ADDRESS}:1`])('redirects to "%s" with a trailing slash 
 
 test.for<[string, RedfishServer['redirect']]>([
   ['to another server', (path) => (path.endsWith('Systems') ? `https://${ADDRESS}:1/other` : undefined)],
-  ['in a circle', (path) => (path.endsWith('/') ? path.slice(0, -1) : `${path}/`)],
+  ['in a loop', (path) => (path.endsWith('/') ? path.slice(0, -1) : `${path}/`)],
   ['of a command to another system', (path) => (/1\/Actions/.test(path) ? path.replace('Node1', 'Node2') : undefined)],
 ])('a redirect %s is reported, and nothing is switched', async ([, redirect]) => {
   const { turnOff, powers } = await open({ redirect, systemCount: 2 }, { system: 'Node1' })
@@ -68,7 +71,7 @@ test.for<[string, RedfishServer['redirect']]>([
   expect(powers()).toEqual([true, true])
 })
 
-test.for(['ON', 'off'])('the power state %s is understood in any case', async (PowerState) => {
+test.for(['ON', 'off'])('the power state %s is recognized regardless of case', async (PowerState) => {
   const { device } = await open({ overrides: { PowerState } })
   expect(await device.read('', never)).toMatchObject({ value: { state: PowerState.toLowerCase() } })
 })
@@ -95,7 +98,7 @@ test.for<[string, Partial<RedfishServer>, string, string]>([
 })
 
 test.for([undefined, { fingerprint: 'AB'.repeat(32) }])(
-  'a certificate that is not trusted gets no password',
+  'the password is not sent to a BMC with an untrusted certificate',
   async (tls) => {
     const { server, device } = await open({}, { tls })
     expect(await device.identify(never)).toMatchObject(failure('unreachable', 'tls.fingerprint'))

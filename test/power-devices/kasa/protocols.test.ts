@@ -45,7 +45,7 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
     },
   )
 
-  test('garbled answers, a busy device and lost sessions are survived', async () => {
+  test('the driver survives garbled responses, a busy device and lost sessions', async () => {
     const { device, strip, turnOff } = await kasaBench({ transport })
     for (const garbage of GARBAGE.filter((kind) => kind !== 'endless')) {
       strip.plan({ kind: 'garbage-answer', count: 1, garbage })
@@ -56,7 +56,7 @@ describe.each(TRANSPORTS)('SMART over %s', (transport) => {
     expect(await device.turnOn('2', never)).toMatchObject(ON)
   })
 
-  test('an OFF that has become too old while it connected is not sent', async () => {
+  test('an OFF that expires while the driver connects is not sent', async () => {
     const { device, clock, turnOff, outletsOff } = await kasaBench({ transport })
     await device.identify(never)
     const turning = turnOff('0')
@@ -104,7 +104,7 @@ test.for(['P110', 'P316M', 'HS300'] as const)(
 )
 
 describe.each(['HS300', 'P110'] as const)('a %s whose OFF cancels its timer', (kasaModel) => {
-  test('has it armed again for the rest of the time', async () => {
+  test('the timer is armed again for the remaining time after the OFF has cancelled it', async () => {
     const { strip, device, clock, turnOff, timerOf } = await kasaBench({ kasaModel })
     strip.set({ offCancelsTimer: true })
     await device.arm('0', 600, never)
@@ -113,7 +113,7 @@ describe.each(['HS300', 'P110'] as const)('a %s whose OFF cancels its timer', (k
     expect(timerOf(0)).toMatchObject({ on: true, delaySeconds: 590 })
   })
 
-  test('gets none for an OFF that is meant to last', async () => {
+  test('no timer is armed for an OFF that is meant to last', async () => {
     const { strip, device, turnOff, timerOf } = await kasaBench({ kasaModel })
     strip.set({ offCancelsTimer: true })
     await device.arm('0', 600, never)
@@ -131,7 +131,7 @@ describe('firmware updates', () => {
     expect(await device.turnOn('0', never)).toMatchObject(ON)
   })
 
-  test('firmware that accepts no known protocol is reported with the way out, which works', async () => {
+  test('firmware that accepts no known protocol is reported with a workaround that works', async () => {
     const { strip, device } = await kasaBench()
     await device.identify(never)
     await strip.setTransport('locked')
@@ -152,7 +152,7 @@ describe('firmware updates', () => {
     { encryption: 'chacha20_poly1305' },
     { iterations: 2e9 },
     { extra_crypt: { type: 'password_shadow', params: { passwd_id: 5 } } },
-  ])('TPAP with %j is reported with the way out, and costs no login', async (tpapAnswers) => {
+  ])('TPAP with %j is reported with a workaround, and uses up no login attempt', async (tpapAnswers) => {
     const { strip, device } = await kasaBench({ transport: 'tpap' })
     strip.set({ tpapAnswers })
     expect(await device.identify(never)).toMatchObject(failure('protocol-unsupported', WAY_OUT))
@@ -161,7 +161,7 @@ describe('firmware updates', () => {
 })
 
 describe('logins', () => {
-  test('the capitals that the device knows are found in one KLAP handshake, and kept for TPAP', async () => {
+  test('the capitalization that the device expects is found in one KLAP handshake, and reused for TPAP', async () => {
     const credentials = { ...LAB_CREDENTIALS, username: 'Lab@EXAMPLE.com' }
     const { strip, device } = await kasaBench({ kasaModel: 'HS300', credentials })
     expect(await device.identify(never)).toMatchObject({ ok: true })

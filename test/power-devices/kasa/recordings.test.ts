@@ -25,7 +25,7 @@ const read = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8
 const listed = (answer: object) => readAnswerV2(Buffer.from(' '.repeat(16) + JSON.stringify(answer)), '127.0.0.1')
 const keys = (value: object) => Object.keys(value).sort()
 
-describe.skipIf(!hasExcerpts)('recorded answers', () => {
+describe.skipIf(!hasExcerpts)('recorded responses', () => {
   const recorded = hasExcerpts ? read(EXCERPTS, 'smart-devices.json') : {}
   const scripted = deviceBench()
 
@@ -42,7 +42,7 @@ describe.skipIf(!hasExcerpts)('recorded answers', () => {
     },
   )
 
-  test('the emulated HS300 answers with the fields of a real one', async () => {
+  test('the emulated HS300 responds with the fields of a real one', async () => {
     const real = read(EXCERPTS, 'emulator-differs.json')['HS300(US) 2.0 / 1.1.2 as recorded']
     const { strip } = await kasaBench({ kasaModel: 'HS300' })
     const client = new TestKlapClient(strip.address, strip.ports.klap, { version: 2, ...LAB_CREDENTIALS })
@@ -110,9 +110,12 @@ describe.skipIf(!hasFixtures)('every recording in KASA_FIXTURES', () => {
     expect(await device.identify(never)).toMatchObject({ value: { outlets: { length } } })
   })
 
-  test.for(files('{smart,iot}').filter((file) => !isSwitch(file)))('%s is refused as no switch', async (file) => {
-    expect(await load(file).device.identify(never)).toMatchObject({ error: { code: 'not-supported' } })
-  })
+  test.for(files('{smart,iot}').filter((file) => !isSwitch(file)))(
+    '%s is rejected because it is not a switch',
+    async (file) => {
+      expect(await load(file).device.identify(never)).toMatchObject({ error: { code: 'not-supported' } })
+    },
+  )
 })
 
 const PYTHON_CLIENT = `

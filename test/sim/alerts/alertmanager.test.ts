@@ -110,8 +110,8 @@ class Site {
 const FIRED = 'firing: HostDown'
 const ENDED = 'resolved: HostDown'
 
-describe('people behind an Alertmanager', () => {
-  test('are notified of an alert until it ends, through quiet hours, a silence and though somebody has it', async () => {
+describe('the receivers of an Alertmanager', () => {
+  test('receivers are notified of an alert until it resolves, despite quiet hours, a silence and an acknowledgement', async () => {
     const quietHours = { fromMinute: 22 * 60, toMinute: 7 * 60 }
     const site = await new Site({ quietHours, remindEveryMs: 4 * HOUR }).start()
     const severity = 'warning'
@@ -129,7 +129,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('hear no false end while the watchdog starts again, and the true one, whenever that was', async () => {
+  test('receivers get no false resolution while the watchdog restarts, and get the real one whenever it happened', async () => {
     const site = await new Site().start()
     await site.take(site.fires(), site.fires('DiskFull'))
     await site.pass(20 * MINUTE)
@@ -153,36 +153,39 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test.each(['begin', 'end', 'middle'])('are notified by both, though one was away at the %s', async (when) => {
-    const site = await new Site().start()
-    const [, other] = site.servers
-    const away = async (is: boolean) => {
-      if (is) other.isAway = true
-      await site.pass(is ? 2 * MINUTE : 0)
-    }
-    if (when === 'begin') other.isAway = true
-    await site.take(site.fires())
-    await site.pass(30_000)
-    other.isAway = false
-    await site.pass(2 * MINUTE)
-    await away(when === 'middle')
-    other.manners.restart()
-    other.isAway = false
-    await site.pass(10 * MINUTE)
-    if (when === 'end') other.isAway = true
-    await site.take(site.ends())
-    await site.pass(30_000)
-    if (when === 'end') other.manners.restart()
-    other.isAway = false
-    await site.pass(10 * MINUTE)
-    expect(site.received).toEqual([
-      [FIRED, ENDED],
-      [FIRED, ENDED],
-    ])
-    await site.stop()
-  })
+  test.each(['begin', 'end', 'middle'])(
+    'both Alertmanagers notify their receivers although one was down at the %s',
+    async (when) => {
+      const site = await new Site().start()
+      const [, other] = site.servers
+      const away = async (is: boolean) => {
+        if (is) other.isAway = true
+        await site.pass(is ? 2 * MINUTE : 0)
+      }
+      if (when === 'begin') other.isAway = true
+      await site.take(site.fires())
+      await site.pass(30_000)
+      other.isAway = false
+      await site.pass(2 * MINUTE)
+      await away(when === 'middle')
+      other.manners.restart()
+      other.isAway = false
+      await site.pass(10 * MINUTE)
+      if (when === 'end') other.isAway = true
+      await site.take(site.ends())
+      await site.pass(30_000)
+      if (when === 'end') other.manners.restart()
+      other.isAway = false
+      await site.pass(10 * MINUTE)
+      expect(site.received).toEqual([
+        [FIRED, ENDED],
+        [FIRED, ENDED],
+      ])
+      await site.stop()
+    },
+  )
 
-  test('are notified at once by the one, however long the other takes, and soon after it is back by that', async () => {
+  test('one Alertmanager notifies immediately however slow the other is, and the other notifies soon after it is back', async () => {
     const site = await new Site().start()
     site.servers[1].hangs = true
     const begunMs = site.clock.now().wallMs
@@ -203,7 +206,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('are notified within two minutes once none of them is away any more', async () => {
+  test('receivers are notified within two minutes once all Alertmanagers are back', async () => {
     const site = await new Site().start()
     for (const server of site.servers) server.isAway = true
     await site.take(site.fires(), site.fires('DiskFull'))
@@ -215,7 +218,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('are notified of what fired and ended while nobody could be notified', async () => {
+  test('receivers are notified of an alert that fired and resolved while no Alertmanager was reachable', async () => {
     const site = await new Site().start()
     for (const server of site.servers) server.isAway = true
     await site.take(site.fires())
@@ -235,7 +238,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('are notified of each failed backup, though the last one was a minute ago', async () => {
+  test('receivers are notified of each failed backup, even if the previous one was a minute ago', async () => {
     const site = await new Site().start()
     const fails = () => site.take(site.fires('BackupFailed', { status: 'notice', source: 'proxmox' }))
     await fails()
@@ -250,7 +253,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('are notified once of what comes back by the hook of the Alertmanager', async () => {
+  test('receivers are notified only once of an alert that comes back through Alertmanager’s webhook', async () => {
     const site = await new Site().start()
     await site.take(site.fires('BackupFailed', { status: 'notice', source: 'proxmox' }))
     await site.take(site.fires('Disk', { source: 'generic' }))
@@ -268,7 +271,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('are notified of what fires already when the channel is new, or has another name', async () => {
+  test('receivers are notified of alerts that already fire when the channel is added or renamed', async () => {
     const site = await new Site({ channels: [channelPolicy('chat')], receivers: [receiverPolicy('all')] }).start()
     await site.take(site.fires())
     await site.stop()
@@ -279,7 +282,7 @@ describe('people behind an Alertmanager', () => {
     await renamed.stop()
   })
 
-  test.each([-3, 3])('are notified correctly by one whose clock is %s h off', async (hours) => {
+  test.each([-3, 3])('an Alertmanager whose clock is %s h off notifies correctly', async (hours) => {
     const site = new Site()
     site.servers[1].clockErrorMs = hours * HOUR
     await site.start()
@@ -295,7 +298,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('hear that it fires again, and not its last end after that', async () => {
+  test('receivers are notified that an alert fires again, and do not get its earlier resolution afterwards', async () => {
     const site = await new Site().start()
     await site.take(site.fires())
     await site.pass(10 * MINUTE)
@@ -307,7 +310,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('hear of no end of what fires again by the time that they can be notified', async () => {
+  test('receivers get no resolution for an alert that fires again before they can be notified', async () => {
     const site = await new Site().start()
     await site.take(site.fires())
     await site.pass(10 * MINUTE)
@@ -326,7 +329,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('hear of the end within minutes when the watchdog is gone permanently', async () => {
+  test('receivers get a resolution within minutes if the watchdog is gone permanently', async () => {
     const site = await new Site().start()
     await site.take(site.fires())
     void site.bench?.path.test(undefined)
@@ -338,7 +341,7 @@ describe('people behind an Alertmanager', () => {
     for (const received of site.received) expect(received).toContain(ENDED)
   })
 
-  test('are notified of hundreds of alerts again and again, in few calls', async () => {
+  test('hundreds of alerts are pushed to Alertmanager repeatedly in few calls', async () => {
     const site = await new Site({ groupBy: [] }).start()
     const all = Array.from({ length: 500 }, (_, index) => site.fires(`Alert${index}`))
     await site.take(...all)
@@ -352,7 +355,7 @@ describe('people behind an Alertmanager', () => {
     await site.stop()
   })
 
-  test('hear of no end that is none, though the disk is full', async () => {
+  test('receivers get no false resolution while the disk is full', async () => {
     const site = await new Site().start()
     await site.take(site.fires())
     await site.pass(MINUTE)
@@ -364,7 +367,7 @@ describe('people behind an Alertmanager', () => {
   })
 })
 
-test('an alert of a script has its severity there, and is no second one when it comes back', async () => {
+test('an alert from a script keeps its severity in Alertmanager, and is not duplicated when it comes back', async () => {
   const site = await new Site().start()
   const script = { source: 'generic', severity: 'critical' } as const
   await site.take(site.fires('DiskFull', script))
@@ -379,7 +382,7 @@ test('an alert of a script has its severity there, and is no second one when it 
   await site.stop()
 })
 
-test('one that came from an Alertmanager without a severity goes back as it was', async () => {
+test('an alert that came from an Alertmanager without a severity is sent back unchanged', async () => {
   const site = await new Site().start()
   await site.take(site.fires('Odd', { source: 'alertmanager' }))
   await site.pass(3 * MINUTE)

@@ -48,7 +48,7 @@ function heldBy(alerts: AlertStore): number {
   return done.ok ? (done.value[0] ?? 0) : 0
 }
 
-test(`${ALERTS} alerts behind a dead channel keep no other waiting, and drain at its rate, each once`, async () => {
+test(`${ALERTS} alerts queued for a dead channel delay no other channel, and are each delivered once at its rate limit`, async () => {
   const { database, alerts } = alertsInMemory()
   const time = new VirtualTime(() => alerts.inboxSize() + chat.timesMs.length + mail.timesMs.length + heldBy(alerts))
   const nowMs = () => time.monoMs

@@ -11,7 +11,7 @@ const RUNS = Number(process.env.SIM_RUNS ?? 40)
 const REAL_RUNS = Math.ceil(RUNS / 5)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-test(`${RUNS} random months: every alert is delivered or a dead letter, in order, and once`, {
+test(`in ${RUNS} random months every alert is delivered once and in order, or becomes a dead letter`, {
   timeout: 3_600_000,
 }, async () => {
   await fc.assert(
@@ -24,7 +24,9 @@ test(`${RUNS} random months: every alert is delivered or a dead letter, in order
   )
 })
 
-test(`${REAL_RUNS} random months on the real rows`, { timeout: 3_600_000 }, async () => {
+test(`the delivery guarantees hold in ${REAL_RUNS} random months with the real store`, {
+  timeout: 3_600_000,
+}, async () => {
   await fc.assert(
     fc.asyncProperty(arbitraryMonth, async (month) => {
       const { database } = alertsInMemory()

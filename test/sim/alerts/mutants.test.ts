@@ -30,7 +30,7 @@ function rowsThat(change: (rows: AlertRows) => Partial<AlertRows>): Flaw {
 
 /** What the simulation must notice: each is a way to lose an alert, to send it twice, or to send it in disorder. */
 const MUTANTS: Record<string, Flaw> = {
-  'acknowledged before it is written': (store) => {
+  'an alert is acknowledged before it is written': (store) => {
     const accept = store.accept.bind(store)
     let count = 0
     store.accept = async (incoming: readonly Incoming[], receivedMs: number) => {
@@ -39,7 +39,7 @@ const MUTANTS: Record<string, Flaw> = {
     }
     return store
   },
-  'what was being sent is forgotten at a start': rowsThat(() => ({ requeueSending: () => 0 })),
+  'deliveries in flight are forgotten at a restart': rowsThat(() => ({ requeueSending: () => 0 })),
   'a channel is given a key again': rowsThat((rows) => ({
     insertDelivery: (delivery, events) =>
       rows.insertDelivery(
@@ -55,7 +55,7 @@ const MUTANTS: Record<string, Flaw> = {
   })),
 }
 
-test.each(Object.entries(MUTANTS))('noticed: %s', { timeout: 600_000 }, async (_, flaw) => {
+test.each(Object.entries(MUTANTS))('the simulation detects the mutant: %s', { timeout: 600_000 }, async (_, flaw) => {
   let noticed = 0
   for (const month of fc.sample(arbitraryMonth, { numRuns: MAX_MONTHS, seed: SEED })) {
     const store = flaw(new MemoryAlertStore())

@@ -118,7 +118,7 @@ async function withCrash(
 const POINTS: readonly CrashPoint[] = ['before-commit', 'after-commit', 'before-arrival', 'after-arrival']
 
 describe('two relays', () => {
-  test('deliver everything once while both live', async () => {
+  test('two running relays deliver every notification once', async () => {
     const pair = new Pair()
     pair.a.begin()
     pair.b.begin()
@@ -128,7 +128,7 @@ describe('two relays', () => {
   })
 
   test.each(POINTS.flatMap((point) => [[point, undefined] as const, [point, 10] as const]))(
-    'the first killed %s, at every step, down for %s min: what it knew is delivered all the same',
+    'if the first relay is killed %s at any step and is down for %s min, the alerts that it knew are still delivered',
     async (point, downMin) => {
       let killed = 0
       for (let after = 0; after < MAX_STEPS; after += 1) {
@@ -149,7 +149,7 @@ describe('two relays', () => {
   )
 
   test.each(POINTS.flatMap((point) => [[point, undefined] as const, [point, 10] as const]))(
-    'the second killed %s, at every step, down for %s min: everything is delivered once',
+    'if the second relay is killed %s at any step and is down for %s min, everything is delivered once',
     async (point, downMin) => {
       for (let after = 0; after < MAX_STEPS; after += 1) {
         const pair = await withCrash('b', point, after, downMin)

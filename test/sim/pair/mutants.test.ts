@@ -23,14 +23,14 @@ const MUTANTS: readonly Mutant[] = [
     first: 'a machine that was paused before its OFF',
   },
   {
-    name: 'a transaction does not ask whose the key is',
+    name: 'a transaction does not check who owns the leader key',
     edits: engine('pair/term.ts', '[LEADER]: this.key,', ''),
     first: 'a leader whose lease was revoked',
   },
   {
-    name: 'a transaction does not ask for the last head',
+    name: 'a transaction does not check the last head',
     edits: engine('pair/term.ts', ', [HEAD]: this.#head', ''),
-    first: 'a transaction that was given up',
+    first: 'an abandoned transaction cannot be applied',
   },
   {
     name: 'an ON does not ask etcd',
@@ -38,9 +38,9 @@ const MUTANTS: readonly Mutant[] = [
     first: 'a machine that was paused before its ON',
   },
   {
-    name: 'an order is answered before it is copied',
+    name: 'a request is acknowledged before it is replicated',
     edits: engine('engine.ts', 'answer.ok && leadership', 'false && leadership'),
-    first: 'an order that was answered',
+    first: 'an acknowledged request outlives two',
   },
   {
     name: 'followers decide as the leader does',
@@ -65,46 +65,50 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'the successor does not wait for the former leader’s ON',
     edits: edit('pair/takeover.ts', 'later(draft.now, leftMs)', 'draft.now'),
-    first: 'a leader that is cut off pays',
+    first: 'an isolated leader sends its pending ON',
   },
   {
-    name: 'a former leader pays at once',
+    name: 'a former leader sends its pending ON immediately',
     edits: edit('pair/debts.ts', 'isHolding &&', 'false &&'),
-    first: 'a leader that is cut off pays',
+    first: 'an isolated leader sends its pending ON',
   },
   {
-    name: 'a former leader pays again after a restart',
+    name: 'a former leader sends its pending ON again after a restart',
     edits: engine('pair/debts.ts', 'this.#parts.breadcrumbs.remove(intent)', ''),
-    first: 'a leader that is cut off pays',
+    first: 'an isolated leader sends its pending ON',
   },
   {
-    name: 'inherited debts get no breadcrumbs',
+    name: 'inherited pending ONs get no breadcrumbs',
     edits: engine('pair/election.ts', 'this.debts.assume()', ''),
-    first: 'a successor that is cut off',
+    first: 'a successor that is isolated in',
   },
   {
-    name: 'a late OFF is left to pass for a person’s',
+    name: 'a late OFF is mistaken for a manual one',
     edits: edit('pair/debts.ts', 'known.mayBeLate ||', ''),
-    first: 'the one OFF',
+    first: 'an OFF that cannot be',
   },
   {
     name: 'rows are merged',
     edits: edit('pair/rows.ts', '!entries.has(path)', 'false'),
-    first: 'what a leader could not copy',
+    first: 'changes that a leader could not',
   },
   {
     name: 'all rows go into one transaction',
     edits: edit('pair/rows.ts', 'batch.length === MAX_BATCH_ROWS', 'false'),
-    first: 'more rows than',
+    first: 'all rows are replicated even',
   },
   {
-    name: 'a restored etcd is believed',
+    name: 'a restored etcd is trusted',
     edits: engine('pair/replica.ts', '&& head.count >= this.#count', ''),
     first: 'a restored etcd',
   },
-  { name: 'no guard not-leader', edits: without('not-leader'), first: 'without etcd nothing is cut' },
-  { name: 'no guard seen-elsewhere', edits: without('seen-elsewhere'), first: 'a host that answers another' },
-  { name: 'no guard alone', edits: without('alone'), first: 'without a witness' },
+  { name: 'the guard not-leader is missing', edits: without('not-leader'), first: 'without etcd nothing is cut' },
+  {
+    name: 'the guard seen-elsewhere is missing',
+    edits: without('seen-elsewhere'),
+    first: 'a host that answers another',
+  },
+  { name: 'the guard alone is missing', edits: without('alone'), first: 'without a witness' },
 ]
 
 async function run(mutant: Mutant): Promise<void> {
@@ -112,6 +116,6 @@ async function run(mutant: Mutant): Promise<void> {
   for (const { story } of likelyFirst(STORIES, mutant).slice(0, 1)) await tell(story, program)
 }
 
-test('a copy without a bug passes', () => run({ ...NO_BUG, first: 'a successor ends the hold' }))
+test('an unmodified copy of the program passes a story', () => run({ ...NO_BUG, first: 'a successor ends the hold' }))
 
-test.each(MUTANTS)('noticed: $name', (mutant) => expect(run(mutant)).rejects.toThrow(AssertionError))
+test.each(MUTANTS)('a story detects the mutant: $name', (mutant) => expect(run(mutant)).rejects.toThrow(AssertionError))

@@ -42,7 +42,7 @@ export const POWER_STORIES = {
     await site.endsWell()
     assert.deepEqual(site.senders('on'), [next.name])
   },
-  async 'a leader that dies as its OFF leaves has left word of it'(site) {
+  async 'a leader that dies as it sends an OFF has already recorded that OFF'(site) {
     await strikeAt(site, 'off-sent', () => site.a.kill())
     await site.until('the ON', 100_000, () => site.outlet().on)
     await site.endsWell()
@@ -82,7 +82,7 @@ export const POWER_STORIES = {
     assert.deepEqual(site.senders('off'), [])
     assert.equal(site.a.breadcrumbs.files.size, 0)
   },
-  async 'OFFs for two supplies that etcd has not allowed leave no debt'(site) {
+  async 'OFFs for two supplies that etcd has not allowed leave no pending ON'(site) {
     const levels = [['0', '1'].map((outlet) => ({ device: 'strip', outlet }))]
     site.policy = { ...site.policy, hosts: site.policy.hosts.slice(0, 1).map((host) => ({ ...host, levels })) }
     await strikeAt(site, 'arm-sent', () => site.at('arm-sent', (a) => a.cutFrom.add('etcd')))
@@ -90,13 +90,13 @@ export const POWER_STORIES = {
     await site.until('the end of the term', 20_000, () => site.a.role === 'detached')
     assert.equal(site.a.breadcrumbs.files.size, 0)
   },
-  async 'a process that was stopped with etcd’s yes in hand lets it lapse'(site) {
+  async 'a process that was stopped after etcd permitted an OFF lets the permit expire'(site) {
     await strikeAt(site, 'off-permitted', () => site.a.machine.pause(false))
     await site.pass(40_000)
     await site.endsWell()
     assert(!site.senders('off').includes('a'))
   },
-  async 'the one OFF that nothing can stop, of a machine paused with etcd’s yes in hand, is undone'(site) {
+  async 'an OFF that cannot be prevented, from a machine paused after etcd permitted it, is undone'(site) {
     await strikeAt(site, 'off-permitted', () => site.a.machine.pause(true))
     await site.until('the recovery', 400_000, () => site.world.hosts[0]?.state === 'up')
     site.a.cutFrom.add('etcd')
@@ -109,7 +109,9 @@ export const POWER_STORIES = {
     site.heal()
     await site.until('the ON', 10_000, () => site.outlet().on)
   },
-  async 'a machine that was paused before its ON leaves off what an operator has turned off since'(site) {
+  async 'a machine that was paused before its ON does not turn on an outlet that an operator has turned off since'(
+    site,
+  ) {
     await site.open()
     await site.holding()
     await site.until('the end of the hold', HOLD_MS, () =>
@@ -126,7 +128,7 @@ export const POWER_STORIES = {
     assert(!site.outlet().on)
     assert.equal(site.a.breadcrumbs.files.size, 0)
   },
-  async 'a leader that is cut off pays once and on time, and no OFF begins there before'(site) {
+  async 'an isolated leader sends its pending ON once and on time, and no new OFF starts on that outlet before'(site) {
     await site.open()
     await site.holding()
     site.a.cutFrom.add('etcd')
@@ -148,7 +150,7 @@ export const POWER_STORIES = {
     await assertFullHold(site)
     await site.endsWell()
   },
-  async 'a successor that is cut off in turn pays what it has inherited'(site) {
+  async 'a successor that is isolated in turn sends the ON that it inherited'(site) {
     await site.open()
     await site.holding()
     site.a.kill()
@@ -156,7 +158,7 @@ export const POWER_STORIES = {
     site.etcd.isDown = true
     await assertFullHold(site)
   },
-  async 'a former leader that is stopped without etcd turns on first'(site) {
+  async 'a former leader that is stopped without etcd turns the outlet on first'(site) {
     await site.open()
     await site.holding()
     site.etcd.isDown = true
@@ -164,7 +166,7 @@ export const POWER_STORIES = {
     await site.a.stop()
     assert(site.outlet().on)
   },
-  async 'with the leader and etcd gone, the others call a person to the outlet'(site) {
+  async 'if the leader and etcd are gone, the other instances alert a person about the outlet'(site) {
     await site.open()
     await site.holding()
     site.a.kill()
@@ -197,7 +199,7 @@ export const POWER_STORIES = {
       'b is not responding. c reaches no reference target.',
     )
   },
-  async 'with whenAlone: hold it waits for a witness'(site) {
+  async 'with whenAlone: hold the leader waits for a witness'(site) {
     site.a.settings = { ...site.a.settings, whenAlone: 'hold', aloneForMs: 0 }
     site.a.start()
     site.hang()
@@ -205,7 +207,7 @@ export const POWER_STORIES = {
     assert.deepEqual(site.a.guards('pve1'), ['alone'])
     await site.endsWell()
   },
-  async 'a leader that cannot reach the strip hands over, although another device is dead for all'(site) {
+  async 'a leader that cannot reach the strip hands over, although no instance can reach another device'(site) {
     const dead = { name: 'bmc', driver: 'simulated', slowestCommandMs: SLOWEST_MS, outlets: [] }
     site.policy = { ...site.policy, devices: [...site.policy.devices, dead] }
     await site.open()

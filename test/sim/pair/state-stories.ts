@@ -14,7 +14,7 @@ const MANY = Object.fromEntries(Array.from({ length: 350 }, (_, at) => [`h${at}`
 
 /** About rows, the lead, and etcd itself. */
 export const STATE_STORIES = {
-  async 'an order that was answered outlives two leaders, and ends on time'(site) {
+  async 'an acknowledged request outlives two leaders, and ends on time'(site) {
     await site.open()
     assert.deepEqual(await site.b.order(PAUSE), {
       ok: false,
@@ -45,7 +45,7 @@ export const STATE_STORIES = {
     assert.deepEqual([site.c.role, requests(site.c)], ['leader', 1])
     await site.until('the end of the maintenance', 6_000, () => requests(site.c) === 0)
   },
-  async 'what a leader could not copy is discarded'(site) {
+  async 'changes that a leader could not replicate are discarded'(site) {
     await site.open()
     site.a.cutFrom.add('etcd')
     assert.equal((await site.a.order(PAUSE)).code, 'not-copied')
@@ -54,7 +54,7 @@ export const STATE_STORIES = {
     await site.pass(6_000)
     assert.deepEqual([site.a.role, ...site.all.map(requests)], ['follower', 0, 0, 0])
   },
-  async 'a transaction that was given up cannot land after a later one'(site) {
+  async 'an abandoned transaction cannot be applied after a later one'(site) {
     await site.open()
     site.a.strayMs = 6_000
     await site.a.order(PAUSE)
@@ -62,25 +62,25 @@ export const STATE_STORIES = {
     await site.pass(5_000)
     assert.equal(site.etcd.read([`${ROWS}claims/`]).entries.size, 0)
   },
-  async 'a transaction whose answer was lost does not cost the lead'(site) {
+  async 'a leader stays the leader if the response to a transaction is lost'(site) {
     await site.open()
     site.a.strayMs = 1
     await site.a.order(PAUSE)
     await site.pass(4_000)
     assert.deepEqual([site.a.state.meta.meta?.epoch, site.a.role, requests(site.b)], [1, 'leader', 1])
   },
-  async 'more rows than a transaction takes are all copied'(site) {
+  async 'all rows are replicated even if they do not fit into one transaction'(site) {
     site.a.disk = { ...EMPTY_SNAPSHOT, hosts: MANY }
     await site.open()
     assert.deepEqual(site.b.disk.hosts, MANY)
   },
-  async 'an etcd that was left half filled is not believed'(site) {
+  async 'a partly filled etcd is not trusted'(site) {
     site.a.disk = { ...EMPTY_SNAPSHOT, hosts: MANY }
     site.at('written', () => site.at('written', (a) => a.kill()))
     await site.open()
     assert.match(doubt(await site.successor()), /half filled/)
   },
-  async 'without etcd nothing is cut, no budget is spent, and people hear of both'(site) {
+  async 'without etcd nothing is cut, no budget is spent, and both etcd and the dead host are reported'(site) {
     await site.open()
     site.hang()
     await site.until('the verdict', 20_000, () => site.a.state.hostsNow.pve1?.failures === 1)
@@ -98,7 +98,7 @@ export const STATE_STORIES = {
     await site.endsWell()
     assert.equal(site.leader?.state.hosts.pve1?.cycleTimes.length, 1)
   },
-  async 'a restored etcd is filled again from a copy, and a person has to look'(site) {
+  async 'a restored etcd is refilled from a copy, and a person has to check it'(site) {
     await site.open()
     const restore = site.etcd.backUp()
     await site.holding()
@@ -136,7 +136,7 @@ export const STATE_STORIES = {
     await site.pass(5_000)
     assert.equal(site.etcd.leader, undefined)
   },
-  async 'a lead that keeps changing is an alert'(site) {
+  async 'frequent leader changes raise an alert'(site) {
     await site.open()
     const alerts = () => site.all.flatMap((instance) => instance.fired('WatchdogPairFlapping')).length
     for (const expected of [0, 0, 0, 1]) {
@@ -163,7 +163,7 @@ export const STATE_STORIES = {
     assert.equal(entries.get(`${ROWS}later/x`), '{}')
     assert.match(entries.get(`${ROWS}hosts/pve1`) ?? '', /"colour":"red".*"cycles":1/)
   },
-  async 'nobody leads on a format of a later version, or among the keys of another program'(site) {
+  async 'no instance leads if etcd holds a newer format or the keys of another program'(site) {
     site.a.start()
     for (const [text, said] of [
       ['{"format":2}', /Upgrade this instance/],

@@ -90,7 +90,7 @@ test('hosts get their boot grace when their strip is back while upsd is still do
   expect(trouble(site)).toEqual([])
 })
 
-test('a node that was booting when its stage began on the last word of the UPS stays up on mains', () => {
+test('a node that was booting when its stage began on the last known UPS status stays up on mains', () => {
   const site = night({ world: { hosts: [{ name: 'pve1' }, { name: 'pve2', bootS: 150 }], qdevice: true } })
   site.world.mains(false)
   site.run(5)

@@ -10,7 +10,7 @@ function left(outage: PowerOutage, edit: (cluster: ClusterProgress) => ClusterPr
 }
 
 about('HA', () => {
-  story('of two nodes lets go before the second goes, and is armed again', () => {
+  story('on two nodes releases its watchdogs before the second node shuts down, and is armed again', () => {
     const site = night({ world: haTwo })
     site.world.mains(false)
     site.run(12 * MINUTE)
@@ -21,25 +21,28 @@ about('HA', () => {
     expect(site.has('power-ha-armed')).toBe(true)
   })
 
-  story('that cannot let go makes the second node wait for the first: together they go without a fence', () => {
-    const site = night({ world: { ...haTwo, haWay: 'none' } })
-    site.world.mains(false)
-    site.run(12 * MINUTE)
-    expect(site.has('power-ha-refused') && site.has('power-stage-deferred')).toBe(true)
-    expect(site.has('power-node-shutting-down')).toBe(false)
-    site.run(15 * MINUTE)
-    expect(site.has('power-node-off', 'pve1') && site.has('power-node-off', 'pve2')).toBe(true)
-    comesBack(site)
-  })
+  story(
+    'that cannot release its watchdogs makes the secondary node wait, and both shut down together without a fence',
+    () => {
+      const site = night({ world: { ...haTwo, haWay: 'none' } })
+      site.world.mains(false)
+      site.run(12 * MINUTE)
+      expect(site.has('power-ha-refused') && site.has('power-stage-deferred')).toBe(true)
+      expect(site.has('power-node-shutting-down')).toBe(false)
+      site.run(15 * MINUTE)
+      expect(site.has('power-node-off', 'pve1') && site.has('power-node-off', 'pve2')).toBe(true)
+      comesBack(site)
+    },
+  )
 
-  story('is armed again where mains was back before the node went', () => {
+  story('is armed again if mains returns before the node shuts down', () => {
     const site = night({ world: haTwo })
     site.world.mains(false)
     expect(site.until(() => site.has('power-ha-quiet'), 12 * MINUTE)).toBe(true)
     comesBack(site)
   })
 
-  story('is armed again, too, where mains failed once more while it was being armed', () => {
+  story('is armed again even if mains fails once more while it is being armed', () => {
     const site = night({ world: haTwo })
     site.world.mains(false)
     site.run(25 * MINUTE)
@@ -51,7 +54,7 @@ about('HA', () => {
     comesBack(site)
   })
 
-  story('and Ceph: its flag is set before the first node goes, and cleared in the end', () => {
+  story('and Ceph are prepared: the Ceph flag is set before the first node shuts down, and cleared at the end', () => {
     const site = night({ world: { ...three, ceph: true } })
     site.world.mains(false)
     expect(site.until(() => site.has('power-node-shutting-down'), 12 * MINUTE)).toBe(true)
@@ -77,16 +80,19 @@ about('HA', () => {
     comesBack(site)
   })
 
-  story('whose watchdogs are held longer than the battery lasts: all go together, and none fences itself', () => {
-    const site = night({ world: { ...haTwo, haWay: 'ignore', batteryS: 900 } })
-    site.world.mains(false)
-    site.run(20 * MINUTE)
-    expect(site.has('power-ha-quiet')).toBe(false)
-    expect(site.has('power-node-off', 'pve1') && site.has('power-node-off', 'pve2')).toBe(true)
-    comesBack(site)
-  })
+  story(
+    'that holds its watchdogs longer than the battery lasts makes all nodes shut down together, without a fence',
+    () => {
+      const site = night({ world: { ...haTwo, haWay: 'ignore', batteryS: 900 } })
+      site.world.mains(false)
+      site.run(20 * MINUTE)
+      expect(site.has('power-ha-quiet')).toBe(false)
+      expect(site.has('power-node-off', 'pve1') && site.has('power-node-off', 'pve2')).toBe(true)
+      comesBack(site)
+    },
+  )
 
-  story('that ignores its services has them back where mains returns before its watchdogs are let go', () => {
+  story('that ignores its services manages them again if mains returns before its watchdogs are released', () => {
     const site = night({ world: { ...haTwo, haWay: 'ignore' } })
     site.world.mains(false)
     expect(site.until(() => site.has('power-ha-letting-go'), 12 * MINUTE)).toBe(true)
@@ -95,7 +101,7 @@ about('HA', () => {
     expect(site.world.ha).toBe('managing')
   })
 
-  story('does not reset a node that has mains because of those that go', () => {
+  story('does not reset a node on mains power when the other nodes shut down', () => {
     const hosts = [
       { name: 'pve1', unit: 'a' },
       { name: 'pve2', unit: 'b' },
@@ -111,7 +117,7 @@ about('HA', () => {
     comesBack(site)
   })
 
-  story('that an earlier version believed quiet too early is looked at again after the upgrade', () => {
+  story('that an earlier version wrongly considered idle is checked again after the upgrade', () => {
     const site = night({ world: { ...haTwo, haWay: 'ignore', batteryS: 7_200 } })
     site.world.mains(false)
     expect(site.until(() => site.has('power-ha-letting-go'), 12 * MINUTE)).toBe(true)
@@ -128,7 +134,7 @@ about('HA', () => {
 })
 
 about('Ceph', () => {
-  story('goes on reading and writing for the guests that still run', () => {
+  story('keeps serving reads and writes for the guests that still run', () => {
     const stages = [{ name: 'all', afterMs: 5 * 60_000, shedTags: [], hosts: ['pve3'] }]
     const site = night({ world: { ...three, ceph: true, batteryS: 7_200 }, ups: { stages } })
     site.world.mains(false)
@@ -137,7 +143,7 @@ about('Ceph', () => {
     comesBack(site)
   })
 
-  story('that an earlier version has paused is released at once by the newer one, and whole in the end', () => {
+  story('that an earlier version paused is unpaused immediately by the newer one, and is healthy in the end', () => {
     const stages = [{ name: 'all', afterMs: 5 * 60_000, shedTags: [], hosts: ['pve3'] }]
     const site = night({ world: { ...three, ceph: true, batteryS: 7_200 }, ups: { stages } })
     site.world.mains(false)

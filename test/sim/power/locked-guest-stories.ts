@@ -12,7 +12,7 @@ const locked = (lock: string, more: object = {}) => ({
 
 about('a guest that is locked', () => {
   for (const lock of ['backup', 'snapshot', 'migrate', 'rollback', 'clone']) {
-    story(`for ${lock} holds up nobody, and the reason is reported`, () => {
+    story(`for ${lock} delays no other guest, and the reason is reported`, () => {
       const site = night({ world: locked(lock) })
       site.world.mains(false)
       expect(site.until(() => site.has('power-stage-begun'), 12 * MINUTE)).toBe(true)
@@ -29,7 +29,7 @@ about('a guest that is locked', () => {
     })
   }
 
-  story('until its backup ends is shut down in good order then', () => {
+  story('until its backup ends is shut down cleanly afterwards', () => {
     const site = night({ world: locked('backup') })
     site.world.mains(false)
     expect(site.until(() => site.has('power-guest-held-up'), 12 * MINUTE)).toBe(true)
@@ -42,7 +42,7 @@ about('a guest that is locked', () => {
     comesBack(site)
   })
 
-  story('and moves away while its node goes is left in peace where it is then', () => {
+  story('and migrates away while its node shuts down is left running on its new node', () => {
     const stages = [{ name: 'one', afterMs: 5 * 60_000, shedTags: [], hosts: ['pve2'] }]
     const site = night({ world: { ...locked('migrate'), batteryS: 7_200 }, ups: { stages } })
     site.world.mains(false)
@@ -71,7 +71,7 @@ about('a guest that is locked', () => {
 })
 
 about('a guest whose shutdown fails at once', () => {
-  story('holds up nobody, and is stopped hard at the end of its time', () => {
+  story('delays no other guest, and is stopped hard after its timeout', () => {
     const guests = [
       { id: 'qemu/100', host: 'pve2', order: 1 },
       { id: 'qemu/101', host: 'pve2', order: 2, busy: true },
@@ -89,7 +89,7 @@ about('a guest whose shutdown fails at once', () => {
 })
 
 about('a guest that refuses ACPI', () => {
-  story('is stopped hard at the end of its time, and those after it go all the same', () => {
+  story('is stopped hard after its timeout, and the guests after it are still shut down', () => {
     const site = night({ world: locked('backup', { ignores: true }) })
     site.world.mains(false)
     site.run(16 * MINUTE)

@@ -9,21 +9,21 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       "return seenToCome || onBatteryAllAlong ? 'ordered' : 'latched'",
       "return 'ordered'",
     ),
-    first: 'a forced shutdown that was there before',
+    first: 'a forced shutdown that was set before',
   },
   {
     name: 'a live FSD is not obeyed',
     edits: edit('ups/battery/runtime.ts', "state.upsUnits[unit]?.fsd === 'ordered'\n  const", 'false\n  const'),
-    first: 'a forced shutdown that comes',
+    first: 'a forced shutdown that is',
   },
   {
-    name: 'an order outlives the boot of our own machine',
+    name: 'a forced shutdown outlives the boot of the watchdog’s machine',
     edits: edit(
       'ups/battery/runtime.ts',
       'if (row.heardAt.bootId !== now.bootId) return false',
       'if (false) return false',
     ),
-    first: 'a UPS that is not heard yet',
+    first: 'a UPS that has not responded since',
   },
   {
     name: 'a UPS that is not responding counts as mains',
@@ -49,13 +49,13 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     first: 'a short power failure of a few seconds',
   },
   {
-    name: 'moments of mains reset the time',
+    name: 'brief returns of mains reset the time on battery',
     edits: edit(
       'ups/battery/load.ts',
       'return { ...rest, onBatteryMs: before.onBatteryMs + elapsedMs(since, now) }',
       'return { ...rest, onBatteryMs: 0 * elapsedMs(since, now) }',
     ),
-    first: 'a short power failure again and again',
+    first: 'a short power failure that keeps recurring',
   },
   {
     name: 'a postponement never ends early',
@@ -68,16 +68,16 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     first: 'a postponed stage is finished before',
   },
   {
-    name: 'the budget is not looked at',
+    name: 'the battery budget is ignored',
     edits: edit(
       'ups/timing/due.ts',
       'dueByItself(stage, battery) ?? dueByBudget(question, index, battery)',
       'dueByItself(stage, battery)',
     ),
-    first: 'a long power failure that empties the battery sooner',
+    first: 'a long power failure that drains the battery early',
   },
   {
-    name: 'a node goes on down though mains is back before it was ordered',
+    name: 'a node is shut down although mains returned before it was told to',
     edits: edit(
       'ups/hosts/shut-down.ts',
       'return edit.outage.stages[host.stage]?.committedAt !== undefined || isCarried(edit, host)',
@@ -97,7 +97,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'nodes go while HA is armed',
     edits: edit('ups/hosts/shut-down.ts', "if (ha === 'wait') return", "if (ha === 'quiet' && false) return"),
-    first: 'HA of two nodes',
+    first: 'HA on two nodes releases',
   },
   {
     name: 'HA that stays armed defers nothing',
@@ -106,12 +106,12 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       "if ((ha === 'refused' || ha === 'holding') && isDeferred(edit, host, ha)) return",
       "if ((ha === 'refused' || ha === 'holding') && false) return",
     ),
-    first: 'HA that cannot let go',
+    first: 'HA that cannot release its',
   },
   {
     name: 'HA is never armed again',
     edits: edit('ups/ha/quieting.ts', 'if (!isOursToArm(cluster) ||', 'if (isOursToArm(cluster) ||'),
-    first: 'HA of two nodes',
+    first: 'HA on two nodes releases',
   },
   {
     name: 'the flags of Ceph stay set',
@@ -121,7 +121,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'Ceph is paused while guests run',
     edits: edit('ups/ha/ceph-flags.ts', "const FLAG: CephFlag = 'noout'", "const FLAG: CephFlag = 'pause'"),
-    first: 'Ceph goes on',
+    first: 'Ceph keeps serving reads and',
   },
   {
     name: 'the flags of an earlier version stay set for the time of the failure',
@@ -129,7 +129,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     first: 'Ceph that an earlier version',
   },
   {
-    name: 'the flag of a person is taken off',
+    name: 'a flag that a person set is cleared',
     edits: edit('ups/ha/ceph-flags.ts', 'site.cephFlags?.includes(FLAG) === true', 'site.cephFlags === undefined'),
     first: 'Ceph keeps the flag',
   },
@@ -143,7 +143,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     first: 'HA that can only ignore',
   },
   {
-    name: 'what an earlier version believed of HA is believed on',
+    name: 'the HA state recorded by an earlier version is still trusted',
     edits: edit('ups/stages.ts', '  followHa(edit)\n', ''),
     first: 'HA that an earlier version',
   },
@@ -158,41 +158,41 @@ export const POWER_MUTANTS: readonly Mutant[] = [
     first: 'a guest that is locked by a backup',
   },
   {
-    name: 'an order that was taken counts as off',
+    name: 'a node counts as off once it accepts the shutdown request',
     edits: edit(
       'ups/hosts/shut-down.ts',
       'if (isVerifiedOff(edit.state, host.host, edit.now)) return noteOff(edit, host)\n  const from',
       'if (host.ask.taken) return noteOff(edit, host)\n  const from',
     ),
-    first: 'what goes wrong a node that hangs',
+    first: 'in a power failure, a node that hangs',
   },
   {
-    name: 'silence alone is off, whatever the cluster says',
+    name: 'a node that does not respond counts as off, whatever the cluster reports',
     edits: edit(
       'ups/hosts/signs-of-life.ts',
       '  if (isMember(state, host, now) || isRebooting(state, host, now)) return false\n',
       '',
     ),
-    first: 'what goes wrong a node that only we',
+    first: 'in a power failure, a node that only',
   },
   {
-    name: 'nobody orders by SSH',
+    name: 'SSH is never used for the shutdown',
     edits: edit(
       'ups/hosts/shut-down.ts',
       "ways[Math.floor(ask.attempts / TRIES_BY_WAY) % ways.length] ?? 'api'",
       "'api'",
     ),
-    first: 'what goes wrong an API that refuses',
+    first: 'in a power failure, SSH is used',
   },
   {
-    name: 'our own host goes with its stage',
+    name: 'the watchdog’s own host shuts down with its stage',
     edits: edit('queries/plan-progress.ts', '?.runsHere === true', '?.runsHere === undefined'),
-    first: 'what goes wrong our own host',
+    first: 'in a power failure, the watchdog’s',
   },
   {
-    name: 'in a hurry nodes go in no order',
+    name: 'in an emergency nodes shut down in arbitrary order',
     edits: edit('ups/hosts/shut-down.ts', 'return (isFirst && (', 'return ((isFirst || true) && ('),
-    first: 'a forced shutdown that comes',
+    first: 'a forced shutdown that is',
   },
   {
     name: 'shed guests stay down',
@@ -210,16 +210,16 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       'if (isOnBatteryAgain(edit)) relapse(edit)',
       'if (isOnBatteryAgain(edit) && false) relapse(edit)',
     ),
-    first: 'a short power failure during the return',
+    first: 'a short power failure during the restart',
   },
   {
-    name: 'mains counts at once',
+    name: 'mains counts as stable immediately',
     edits: edit(
       'ups/returning.ts',
       'const leftMs = policy.stableMs - elapsedMs(outage.mainsBackAt, now)',
       'const leftMs = 0 * elapsedMs(outage.mainsBackAt, now)',
     ),
-    first: 'a short power failure again and again',
+    first: 'a short power failure that keeps recurring',
   },
   {
     name: 'hosts are started on an empty battery',
@@ -236,12 +236,12 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       ...edit('actions/holds-rules.ts', 'if (!isPowerFailure(state, now)) return undefined', 'return undefined'),
       ...edit('ups/hosts/leases.ts', "['recovery', 'update', 'maintenance']", '[]'),
     ],
-    first: 'what goes wrong a dead host',
+    first: 'in a power failure, a dead',
   },
   {
     name: 'in dry-run the plan acts',
     edits: edit('ups/step.ts', "['dry-run']).length > 0", "['dry-run']).length < 0"),
-    first: 'what goes wrong dry-run',
+    first: 'in a power failure, dry-run',
   },
   {
     name: 'a host that has woken meanwhile is cut',
@@ -256,54 +256,54 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       ...edit('guards/life.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
       ...edit('guards/power.ts', "purposes: ['ups'], check: mayBoot", 'purposes: [], check: mayBoot'),
     ],
-    first: 'what goes wrong a host that wakes',
+    first: 'in a power failure, a host that',
   },
   {
-    name: 'what runs is not remembered before quorum goes',
+    name: 'running guests are not recorded before quorum is lost',
     edits: edit('ups/hosts/shut-down.ts', '  rememberGuests(edit, host.cluster)\n', ''),
-    first: 'what goes wrong what ran on a node that is left without quorum',
+    first: 'in a power failure, the guests of a node that lost quorum are',
   },
   {
-    name: 'who waits for an outlet is late',
+    name: 'a host that waits for its outlet counts as late',
     edits: edit('ups/hosts/bring-back.ts', '  if (!isNoted) edit.setHost(host, { wayAt: edit.now })\n', ''),
-    first: 'what goes wrong hosts that start by their outlet wait',
+    first: 'in a power failure, hosts that start by their outlet',
   },
   {
-    name: 'all are switched on at once',
+    name: 'all hosts are switched on at once',
     edits: edit('ups/hosts/switching-on.ts', 'if (waitMs > 0) return waitMs', ''),
-    first: 'the way back by the network',
+    first: 'the restart after a power failure by wake-on-LAN',
   },
   {
-    name: 'a packet that is sent again minds nobody',
+    name: 'a repeated wake-on-LAN packet ignores the other hosts’ turns',
     edits: edit(
       'ups/hosts/bring-back.ts',
       'const waitMs = untilSwitchedOnMs(edit, host)',
       'const waitMs = host.ask.attempts > 0 ? 0 : untilSwitchedOnMs(edit, host)',
     ),
-    first: 'the way back keeps hosts apart',
+    first: 'the restart after a power failure staggers',
   },
   {
-    name: 'who boots slowly takes the turn of another',
+    name: 'a host that boots slowly takes another host’s turn',
     edits: edit('ups/hosts/bring-back.ts', '    own.sort((a, b) => a.ask.attempts - b.ask.attempts)\n', ''),
-    first: 'the way back gives a turn',
+    first: 'the restart after a power failure wakes',
   },
   {
     name: 'a full UPS is loaded further',
     edits: edit('ups/hosts/switching-on.ts', '> FULL_PERCENT ? LOOK_AGAIN_MS : 0', '> FULL_PERCENT ? 0 : 0'),
-    first: 'the way back on a UPS',
+    first: 'the restart after a power failure boots',
   },
   {
-    name: 'to start what is off waits as long as another cut',
+    name: 'starting a host that is off waits as long as another power cut',
     edits: [
       ...edit('guards/power.ts', "if (isStart || purpose === 'operator'", "if (purpose === 'operator'"),
       ...edit('ups/hosts/switching-on.ts', 'isOff || ended === undefined ? 0', 'ended === undefined ? 0'),
     ],
-    first: 'the way back by outlets',
+    first: 'the restart after a power failure by outlets',
   },
   {
     name: 'a node that never starts holds up HA',
     edits: edit('ups/returning.ts', 'missing.some((host) => !isOutOfPatience(edit, host))', 'missing.length > 0'),
-    first: 'the way back of a node',
+    first: 'the restart after a power failure waits for',
   },
   {
     name: 'hosts are switched on though mains has failed again',
@@ -315,7 +315,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       ),
       ...edit('actions/holds.ts', 'battery: [hostOnBattery]', 'battery: []'),
     ],
-    first: 'the way back on which mains',
+    first: 'the restart after a power failure starts',
   },
   {
     name: 'the firmware has no time to boot before a blind cut',
@@ -324,6 +324,6 @@ export const POWER_MUTANTS: readonly Mutant[] = [
       'if (next !== undefined && isSeenOff) return',
       'if (next !== undefined) return',
     ),
-    first: 'the way back waits for a boot',
+    first: 'the restart after a power failure waits one',
   },
 ]

@@ -3,7 +3,7 @@ import { about, begun, comesBack, expectWhole, HOUR, MINUTE, night, story, three
 
 about('a long power failure', () => {
   story(
-    'takes the secondaries after five minutes, the last after fifteen, and brings them back the other way round',
+    'shuts down the secondaries after five minutes and the last host after fifteen, and starts them in reverse order',
     () => {
       const site = night()
       site.world.mains(false)
@@ -18,7 +18,7 @@ about('a long power failure', () => {
     },
   )
 
-  story('after which the power was gone altogether: hosts start by their firmware and nothing is cycled', () => {
+  story('that ends in a total blackout lets the firmware start the hosts, and nothing is cycled', () => {
     const world = {
       ...three,
       hosts: three.hosts.map((host) => ({ ...host, firmware: 'on' as const })),
@@ -33,7 +33,7 @@ about('a long power failure', () => {
     expect(site.has('cycle-begun')).toBe(false)
   })
 
-  story('wakes by the network what can be woken', () => {
+  story('ends with wake-on-LAN for the hosts that support it', () => {
     const site = night({ world: { ...three, hosts: three.hosts.map((host) => ({ ...host, wakes: true })) } })
     site.world.mains(false)
     site.run(30 * MINUTE)
@@ -41,7 +41,7 @@ about('a long power failure', () => {
     expect(site.has('cycle-begun')).toBe(false)
   })
 
-  story('that empties the battery sooner is met in time: the stage moves and says so', () => {
+  story('that drains the battery early moves the stage forward and reports that', () => {
     const site = night({ world: { ...three, batteryS: 900 } })
     site.world.mains(false)
     site.run(20 * MINUTE)
@@ -52,7 +52,7 @@ about('a long power failure', () => {
 })
 
 about('a short power failure', () => {
-  story('of a few seconds is recorded, and nothing else', () => {
+  story('of a few seconds is only recorded', () => {
     const site = night()
     site.world.mains(false)
     site.run(20)
@@ -64,7 +64,7 @@ about('a short power failure', () => {
     expectWhole(site)
   })
 
-  story('that ends before a node was ordered down is cancelled: what was stopped runs again', () => {
+  story('that ends before a node was told to shut down is cancelled, and stopped guests are started again', () => {
     const world = {
       ...three,
       guests: [
@@ -80,25 +80,28 @@ about('a short power failure', () => {
     expect(site.actions.filter((action) => action.do === 'shutdown-node')).toEqual([])
   })
 
-  story('that ends right after a node was ordered down: the stage is finished, and then everything comes back', () => {
-    const world = {
-      ...three,
-      guests: [
-        { id: 'qemu/101', host: 'pve2', stopS: 5 },
-        { id: 'qemu/102', host: 'pve3', stopS: 60 },
-      ],
-    }
-    const site = night({ world })
-    site.world.mains(false)
-    expect(site.until(() => site.has('power-node-shutting-down'), 20 * MINUTE)).toBe(true)
-    site.run(6)
-    site.world.mains(true)
-    expect(site.until(() => site.has('power-node-off', 'pve3'), 10 * MINUTE)).toBe(true)
-    expect(site.has('power-node-shutting-down', 'pve1')).toBe(false)
-    comesBack(site)
-  })
+  story(
+    'that ends right after a node was told to shut down lets the stage finish, and then everything comes back',
+    () => {
+      const world = {
+        ...three,
+        guests: [
+          { id: 'qemu/101', host: 'pve2', stopS: 5 },
+          { id: 'qemu/102', host: 'pve3', stopS: 60 },
+        ],
+      }
+      const site = night({ world })
+      site.world.mains(false)
+      expect(site.until(() => site.has('power-node-shutting-down'), 20 * MINUTE)).toBe(true)
+      site.run(6)
+      site.world.mains(true)
+      expect(site.until(() => site.has('power-node-off', 'pve3'), 10 * MINUTE)).toBe(true)
+      expect(site.has('power-node-shutting-down', 'pve1')).toBe(false)
+      comesBack(site)
+    },
+  )
 
-  story('again and again is one failure with one plan', () => {
+  story('that keeps recurring counts as one failure with one plan', () => {
     const site = night()
     for (let times = 0; times < 12; times += 1) {
       site.world.mains(false)
@@ -112,7 +115,7 @@ about('a short power failure', () => {
     comesBack(site)
   })
 
-  story('during the return goes on with the same plan', () => {
+  story('during the restart continues the same plan', () => {
     const site = night()
     site.world.mains(false)
     site.run(30 * MINUTE)
@@ -142,7 +145,7 @@ about('guests', () => {
     expect(site.actions.map((action) => action.do)).toEqual(['stop-guest', 'start-guest'])
   })
 
-  story('go by their order, the highest first, and one that ignores it is stopped hard', () => {
+  story('shut down in descending start order, and one that ignores the request is stopped hard', () => {
     const guests = [
       { id: 'qemu/100', host: 'pve2', order: 1 },
       { id: 'qemu/101', host: 'pve2', order: 2, ignores: true },
@@ -158,7 +161,7 @@ about('guests', () => {
 })
 
 about('a forced shutdown', () => {
-  story('that comes while we watch is obeyed, though mains is there, and only once', () => {
+  story('that is set while the watchdog runs is obeyed once, even on mains', () => {
     const site = night()
     for (const unit of Object.values(site.world.units)) unit.fsd = true
     expect(site.until(() => site.has('power-node-off', 'pve1'), 15 * MINUTE)).toBe(true)
@@ -170,7 +173,7 @@ about('a forced shutdown', () => {
     expectWhole(site)
   })
 
-  story('that was there before is reported, and not obeyed', () => {
+  story('that was set before the watchdog started is reported and not obeyed', () => {
     const site = begun()
     for (const unit of Object.values(site.world.units)) unit.fsd = true
     site.run(HOUR)
@@ -179,7 +182,7 @@ about('a forced shutdown', () => {
     expectWhole(site)
   })
 
-  story('is no order any more once our own machine has gone down with it', () => {
+  story('no longer applies once the watchdog’s own machine has been shut down by it', () => {
     const hosts = three.hosts.map((host) => ({ ...host, firmware: 'on' as const }))
     const site = night({ world: { ...three, hosts }, runsHere: 'pve1' })
     for (const unit of Object.values(site.world.units)) unit.fsd = true

@@ -52,7 +52,7 @@ about('a postponed stage', () => {
     expect(site.actions).toEqual([])
   })
 
-  story('goes no further than the battery allows, and says so', () => {
+  story('is delayed no longer than the battery allows, and that is reported', () => {
     const site = onBattery()
     const { sentence } = site.postpone(5 * HOUR)
     expect(sentence).toContain('The battery does not allow the full 5 h.')
@@ -63,7 +63,7 @@ about('a postponed stage', () => {
     comesBack(site)
   })
 
-  story('is finished before the UPS calls its battery low', () => {
+  story('is finished before the UPS reports a low battery', () => {
     const site = onBattery({ world: { ...three, lowChargePercent: 40 } })
     site.postpone(5 * HOUR)
     site.run(2 * HOUR)
@@ -137,7 +137,7 @@ about('a postponed stage', () => {
 })
 
 about('a pause', () => {
-  story('does not delay a stage, and says so', () => {
+  story('does not delay a stage, and that is reported', () => {
     const site = onBattery()
     const effects = site.deliver({ kind: 'operator', order: { by: 'op', order: 'pause', target: '*', reason: 'test' } })
     expect(effects).toContainEqual(expect.objectContaining({ sentence: expect.stringContaining('ups postpone') }))
@@ -156,7 +156,7 @@ about('postponing is refused', () => {
 
   story('on mains', () => expect(refusal(night())).toBe('no-power-failure'))
 
-  story('for a stage that does not go by the clock', () => {
+  story('for a stage that is not triggered by time', () => {
     expect(refusal(onBattery(stages({ chargeBelowPercent: 50 }, { runtimeBelowMs: 600_000 })))).toBe(
       'nothing-to-postpone',
     )

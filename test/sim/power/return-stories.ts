@@ -11,19 +11,22 @@ const startBy = (...ways: ('firmware' | 'wake' | 'outlet')[]) =>
 const backAfter = (site: PowerNight, host: string) =>
   (site.when('power-node-back', host) - site.when('power-returning')) / MINUTE
 
-about('the way back', () => {
-  story('by outlets takes two boots, however many hosts there are: the last one first, the others side by side', () => {
-    const site = night({ world: { hosts: five, batteryS: 7_200 }, fed: startBy('firmware', 'outlet') })
-    site.world.mains(false)
-    site.run(30 * MINUTE)
-    comesBack(site)
-    for (const name of NAMES.slice(1)) {
-      expect(site.when('power-node-starting', name)).toBeGreaterThanOrEqual(site.when('power-node-back', 'pve1'))
-      expect(backAfter(site, name)).toBeLessThan(10)
-    }
-  })
+about('the restart after a power failure', () => {
+  story(
+    'by outlets takes two boot times for any number of hosts: the last host first, then the others in parallel',
+    () => {
+      const site = night({ world: { hosts: five, batteryS: 7_200 }, fed: startBy('firmware', 'outlet') })
+      site.world.mains(false)
+      site.run(30 * MINUTE)
+      comesBack(site)
+      for (const name of NAMES.slice(1)) {
+        expect(site.when('power-node-starting', name)).toBeGreaterThanOrEqual(site.when('power-node-back', 'pve1'))
+        expect(backAfter(site, name)).toBeLessThan(10)
+      }
+    },
+  )
 
-  story('by the network is as quick, and trips no UPS', () => {
+  story('by wake-on-LAN is just as quick, and trips no UPS', () => {
     const hosts = five.map((host) => ({ ...host, wakes: true }))
     const site = night({ world: { hosts, batteryS: 7_200, nominalWatts: 2_000 } })
     site.world.mains(false)
@@ -33,7 +36,7 @@ about('the way back', () => {
   })
 
   for (const [verb, nominalWatts, lateMin] of [['reports', 2_000, 1.5] as const, ['hides', undefined, 2.5] as const]) {
-    story(`keeps hosts apart whose first packets were lost, on a UPS that ${verb} its load`, () => {
+    story(`staggers hosts whose first packets were lost, on a UPS that ${verb} its load`, () => {
       const hosts = five.map((host) => ({ ...host, wakes: true }))
       let carriesFromS = 0
       const site = night({
@@ -69,7 +72,7 @@ about('the way back', () => {
     comesBack(site)
   })
 
-  story('keeps hosts apart of which some start by their outlet and some by a packet', () => {
+  story('staggers hosts when some start by their outlet and some by a packet', () => {
     const hosts = five.map((host) => ({ ...host, wakes: true }))
     const fed = { ...startBy('wake'), pve2: { startBy: ['outlet' as const] }, pve4: { startBy: ['outlet' as const] } }
     const site = night({ world: { hosts, batteryS: 7_200, nominalWatts: 2_000 }, fed })
@@ -78,7 +81,7 @@ about('the way back', () => {
     comesBack(site)
   })
 
-  story('gives a turn to who has had none before a packet is sent again to who only boots slowly', () => {
+  story('wakes a host that has not been tried before it resends a packet to one that boots slowly', () => {
     const hosts = five.slice(0, 4).map((host) => ({ ...host, wakes: true, bootS: 2.5 * MINUTE }))
     const site = night({ world: { hosts, batteryS: 7_200, nominalWatts: 800 } })
     site.world.mains(false)
@@ -87,7 +90,7 @@ about('the way back', () => {
     expect(backAfter(site, 'pve4')).toBeLessThan(8)
   })
 
-  story('on a UPS that is nearly full with all of them lets one boot after the other', () => {
+  story('boots one host at a time if together they nearly overload the UPS', () => {
     const hosts = five.map((host) => ({ ...host, wakes: true, bootS: 3 * MINUTE }))
     const site = night({ world: { hosts, batteryS: 7_200, nominalWatts: 720 }, fed: startBy('wake', 'outlet') })
     site.world.mains(false)
@@ -96,7 +99,7 @@ about('the way back', () => {
     expect(Math.max(...NAMES.map((name) => backAfter(site, name)))).toBeLessThan(30)
   })
 
-  story('of a node that never starts keeps the others waiting only while it is tried', () => {
+  story('waits for a node that never starts only while that node is being tried', () => {
     const guests = [
       { id: 'qemu/100', host: 'pve2', ha: true },
       { id: 'qemu/101', host: 'pve1' },
@@ -114,7 +117,7 @@ about('the way back', () => {
     comesBack(site)
   })
 
-  story('on which mains fails again switches nobody on who would go down again', () => {
+  story('starts no host that would be shut down again if mains fails once more', () => {
     const site = night({ world: { hosts: five, batteryS: 7_200, nominalWatts: 2_000 }, fed: startBy('outlet') })
     site.world.mains(false)
     site.run(30 * MINUTE)
@@ -127,7 +130,7 @@ about('the way back', () => {
   })
 
   story(
-    'waits for a boot before it cuts an outlet blindly, where the power was gone and the firmware may have started',
+    'waits one boot time before it cuts an outlet blindly, if the firmware may have started the host after a blackout',
     () => {
       const hosts = three.hosts.map((host) => ({ ...host, bootS: 8 * MINUTE, firmware: 'on' as const }))
       const site = night({ world: { hosts, batteryS: 2_400 }, fed: startBy('firmware', 'outlet'), standbyWatts: 0 })

@@ -2,7 +2,7 @@ import { expect } from 'vitest'
 import { about, comesBack, HOUR, MINUTE, night, restartAfter, story, three } from './story.ts'
 
 about('a UPS', () => {
-  story('whose battery is low sends everything down at once, in order', () => {
+  story('whose battery is low causes an immediate, ordered shutdown of everything', () => {
     const site = night({
       world: { ...three, batteryS: 300 },
       ups: { marginMs: 0, nodeDownMs: 10_000, guestDownMs: 10_000 },
@@ -16,7 +16,7 @@ about('a UPS', () => {
     comesBack(site)
   })
 
-  story('that stops responding on battery counts as on battery, and never for ever', () => {
+  story('that stops responding on battery counts as on battery, with a limited runtime', () => {
     const site = night()
     site.world.mains(false)
     site.run(2 * MINUTE)
@@ -28,7 +28,7 @@ about('a UPS', () => {
     expect(site.until(() => Object.values(site.world.hosts).every(({ state }) => state === 'up'), 6 * HOUR)).toBe(true)
   })
 
-  story('that is nearly empty is charged before anybody is started', () => {
+  story('that is nearly empty is charged before any host is started', () => {
     const site = night({ ups: { returnChargePercent: 60 } })
     site.world.mains(false)
     site.run(25 * MINUTE)
@@ -40,7 +40,7 @@ about('a UPS', () => {
     comesBack(site)
   })
 
-  story('that is not heard yet after our own boot takes nothing down that has just come back', () => {
+  story('that has not responded since the watchdog booted does not shut down hosts that have just come back', () => {
     const hosts = three.hosts.map((host) => ({ ...host, firmware: 'on' as const }))
     const site = night({ world: { ...three, hosts, batteryS: 2_400 }, runsHere: 'pve1' })
     site.world.mains(false)
@@ -58,7 +58,7 @@ about('a UPS', () => {
     comesBack(site)
   })
 
-  story('that is not heard yet after our own boot begins no stage, although no host has booted', () => {
+  story('that has not responded since the watchdog booted starts no stage, even if no host has booted', () => {
     const site = night()
     site.world.mains(false)
     site.run(2 * MINUTE)
@@ -69,7 +69,7 @@ about('a UPS', () => {
     expect(site.actions).toEqual([])
   })
 
-  story('that stops responding on mains moves nothing', () => {
+  story('that stops responding on mains triggers nothing', () => {
     const site = night()
     for (const unit of Object.values(site.world.units)) unit.heard = false
     site.run(HOUR)
@@ -77,7 +77,7 @@ about('a UPS', () => {
     expect(site.actions).toEqual([])
   })
 
-  story('beside another one: with `all` a host goes only when both are on battery', () => {
+  story('that shares a host with another under `all` shuts it down only when both are on battery', () => {
     const hosts = [
       { name: 'pve1', unit: 'a' },
       { name: 'pve2', unit: 'b' },
@@ -96,8 +96,8 @@ about('a UPS', () => {
   })
 })
 
-about('what goes wrong', () => {
-  story('a node that hangs while it shuts down is reported, holds up nobody, and is cycled in the end', () => {
+about('in a power failure,', () => {
+  story('a node that hangs while it shuts down is reported, delays no other node, and is cycled in the end', () => {
     const hosts = three.hosts.map((host) => (host.name === 'pve3' ? { ...host, hangs: true } : host))
     const site = night({ world: { ...three, hosts } })
     site.world.mains(false)
@@ -131,7 +131,7 @@ about('what goes wrong', () => {
     return site
   }
 
-  story('a node that only we cannot reach is not off while the others have it as a member', () => {
+  story('a node that only the watchdog cannot reach does not count as off while it is still a cluster member', () => {
     const site = cutOff()
     expect(site.until(() => site.has('power-node-not-off', 'pve3'), 15 * MINUTE)).toBe(true)
     expect(site.has('power-node-off', 'pve3')).toBe(false)
@@ -150,7 +150,7 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('a node that was rebooting is not off: it is shut down once it is back', () => {
+  story('a node that was rebooting does not count as off, and is shut down once it is back', () => {
     const site = night({ world: { ...three, guests: [] }, standbyWatts: 0 })
     site.world.mains(false)
     site.run(4 * MINUTE + 30)
@@ -163,7 +163,7 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('an API that refuses is passed by SSH', () => {
+  story('SSH is used if the API refuses', () => {
     const hosts = three.hosts.map((host) => (host.name === 'pve2' ? { ...host, refuses: true } : host))
     const site = night({ world: { ...three, hosts } })
     site.world.mains(false)
@@ -173,7 +173,7 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('actions that are lost, unclear or refused are asked again', () => {
+  story('actions that are lost, unclear or refused are retried', () => {
     const faults = ['lost', 'none', 'unclear', 'failed', 'none'] as const
     const site = night({ world: { ...three, ceph: true }, fault: (_action, number) => faults[number % 5] ?? 'none' })
     site.world.mains(false)
@@ -181,7 +181,7 @@ about('what goes wrong', () => {
     comesBack(site, 6 * HOUR)
   })
 
-  story('while the state cannot be written nothing is asked', () => {
+  story('no action is sent while the state cannot be written', () => {
     const site = night()
     site.world.mains(false)
     site.run(MINUTE)
@@ -194,10 +194,10 @@ about('what goes wrong', () => {
   })
 
   for (const minutes of [6, 7, 11, 15, 17, 25, 36, 40]) {
-    story(`a restart after ${minutes} minutes goes on where it was`, () => restartAfter(minutes))
+    story(`a restart after ${minutes} minutes resumes the plan`, () => restartAfter(minutes))
   }
 
-  story('a clock that was set back with our own boot holds up nothing', () => {
+  story('a clock that was set back when the watchdog booted delays nothing', () => {
     const site = night()
     site.world.mains(false)
     site.run(18 * MINUTE)
@@ -207,31 +207,37 @@ about('what goes wrong', () => {
     comesBack(site)
   })
 
-  story('our own host goes last, whatever its stage, and is up before anybody else is started', () => {
-    const hosts = three.hosts.map((host) => ({ ...host, firmware: 'on' as const }))
-    const site = night({ world: { ...three, hosts, batteryS: 2_400 }, runsHere: 'pve2' })
-    site.world.mains(false)
-    site.run(25 * MINUTE)
-    expect(site.when('power-node-off', 'pve1')).toBeLessThanOrEqual(site.when('power-node-shutting-down', 'pve2'))
-    site.run(5 * HOUR)
-    comesBack(site)
-  })
+  story(
+    'the watchdog’s own host shuts down last whatever its stage, and is up before any other host is started',
+    () => {
+      const hosts = three.hosts.map((host) => ({ ...host, firmware: 'on' as const }))
+      const site = night({ world: { ...three, hosts, batteryS: 2_400 }, runsHere: 'pve2' })
+      site.world.mains(false)
+      site.run(25 * MINUTE)
+      expect(site.when('power-node-off', 'pve1')).toBeLessThanOrEqual(site.when('power-node-shutting-down', 'pve2'))
+      site.run(5 * HOUR)
+      comesBack(site)
+    },
+  )
 
-  story('what ran on a node that is left without quorum runs again, though nobody knew of it any more', () => {
-    const guests = [
-      { id: 'qemu/100', host: 'pve1', onboot: false },
-      { id: 'qemu/101', host: 'pve2' },
-    ]
-    const site = night({ world: { ...three, guests } })
-    site.world.mains(false)
-    site.run(30 * MINUTE)
-    expect(site.events.find(({ code, host }) => code === 'power-node-shutting-down' && host === 'pve1')?.sentence).toBe(
-      'pve1 is shutting down, and vm100 with it.',
-    )
-    comesBack(site)
-  })
+  story(
+    'the guests of a node that lost quorum are started again, although the cluster no longer listed them as running',
+    () => {
+      const guests = [
+        { id: 'qemu/100', host: 'pve1', onboot: false },
+        { id: 'qemu/101', host: 'pve2' },
+      ]
+      const site = night({ world: { ...three, guests } })
+      site.world.mains(false)
+      site.run(30 * MINUTE)
+      expect(
+        site.events.find(({ code, host }) => code === 'power-node-shutting-down' && host === 'pve1')?.sentence,
+      ).toBe('pve1 is shutting down, and vm100 with it.')
+      comesBack(site)
+    },
+  )
 
-  story('hosts that start by their outlet wait for their turn, and nobody is called for that', () => {
+  story('hosts that start by their outlet wait for their turn without raising an alert', () => {
     const hosts = ['pve1', 'pve2', 'pve3', 'pve4', 'pve5'].map((name) => ({ name, firmware: 'on' as const }))
     const byOutlet = { startBy: ['outlet' as const] }
     const fed = Object.fromEntries(hosts.map(({ name }) => [name, byOutlet]))

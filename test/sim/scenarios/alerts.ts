@@ -6,7 +6,7 @@ import { demand, demandCut, type Scenario, site, untilCut, wait, withPolicy } fr
 /** What alerts report to people, and what not. */
 export const alertScenarios: readonly Scenario[] = [
   {
-    name: 'alerts: an outage is reported from its begin to its end, with what was done',
+    name: 'alerts: an outage is reported from start to end, with the actions taken',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve2' })
@@ -32,7 +32,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a crash right after the commit of an OFF does not take its announcement',
+    name: 'alerts: a crash right after the commit of an OFF does not lose its notification',
     run: (under) => {
       // The commits with commands of a cycle: asking, arming, OFF, and what follows; the process dies after each.
       for (let nth = 0; nth < 5; nth += 1) {
@@ -48,7 +48,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: one that waits for its time survives a restart',
+    name: 'alerts: a pending alert survives a restart',
     run: (under) => {
       const sim = site(under)
       sim.lies.push({ host: 'pve1', says: 'probe-broken' })
@@ -61,7 +61,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a restart neither reports again nor takes back what fires',
+    name: 'alerts: a restart neither repeats nor resolves a firing alert',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -77,7 +77,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a hold that is reported stays reported over a restart',
+    name: 'alerts: a hold that was reported stays reported across a restart',
     run: (under) => {
       const sim = site(under)
       sim.order({ by: 'op', order: 'pause', target: 'pve1', reason: 'x' })
@@ -92,7 +92,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: what comes and goes keeps firing until it has been quiet for long',
+    name: 'alerts: a flapping alert keeps firing until its condition has been absent for long enough',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
       const away = () => {
@@ -134,7 +134,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: cycles are reported each time, however many there are',
+    name: 'alerts: every cycle is reported, however many there are',
     run: (under) => {
       const sim = site(under, withPolicy({}, { offHoldMs: 30 * SECOND, bootGraceMs: 3 * MINUTE }))
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 7 })
@@ -148,7 +148,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: what is off on request alarms nobody, and the order is reported',
+    name: 'alerts: a host that is off on request raises no alarm, and the request is reported',
     run: (under) => {
       const sim = site(under)
       const off = { order: 'switch', target: 'pve1', goal: 'off', reason: 'new disks', protected: false } as const
@@ -165,7 +165,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: maintenance ends what fires, and its end finds the host still dead',
+    name: 'alerts: maintenance resolves firing alerts, and they fire again if the host is still dead afterwards',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -179,7 +179,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a host that a reload has removed fires no more',
+    name: 'alerts: the alerts of a host stop firing when a reload removes the host',
     run: (under) => {
       const sim = site(under, withPolicy({}, { levels: [] }))
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -190,7 +190,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: one that is disabled is never reported, and disabling ends it',
+    name: 'alerts: a disabled alert is never reported, and disabling a firing alert resolves it',
     run: (under) => {
       const setup = threeHosts({ disabledAlerts: ['ProxmoxHostDown', 'OutletSwitchedByPerson'] })
       const sim = site(under, setup)
@@ -210,7 +210,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: an ON that fails calls everybody, until it is on',
+    name: 'alerts: an ON that fails raises the most urgent alert until the outlet is on',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -229,7 +229,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: an outlet that is off for longer than promised calls everybody before any try has failed',
+    name: 'alerts: an outlet that is off past its deadline raises the most urgent alert before any attempt has failed',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -247,7 +247,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: with the database lost, the outlet that is owed an ON is reported, and so is the lock',
+    name: 'alerts: after the database is lost, the pending ON and the lock are both reported',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -261,7 +261,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a breadcrumb whose device is gone calls everybody, until it is gone as well',
+    name: 'alerts: a breadcrumb whose device is gone raises the most urgent alert until the breadcrumb is removed',
     run: (under) => {
       const setup = fullSite()
       const sim = site(under, setup)
@@ -280,7 +280,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a breadcrumb that cannot be read calls everybody, and a restart does not end that',
+    name: 'alerts: a breadcrumb that cannot be read raises the most urgent alert, which survives a restart',
     run: (under) => {
       const sim = site(under)
       const sentence = 'The breadcrumb odd.json cannot be read.'
@@ -296,7 +296,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: with the disk full they are handed out, and go to the disk once when it takes them',
+    name: 'alerts: on a full disk alerts are still delivered, and are stored once when there is space again',
     run: (under) => {
       const sim = site(under)
       sim.diskFull = true
@@ -311,7 +311,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: a strip that refuses us, or is another one, is reported before it is needed',
+    name: 'alerts: a strip that rejects the login or was replaced is reported before it is needed',
     run: (under) => {
       const sim = site(under)
       const sentence = 'It refuses the password.'
@@ -329,7 +329,7 @@ export const alertScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'alerts: without any reference the watchdog says that it cannot see, and a storm is a storm',
+    name: 'alerts: the watchdog reports that it is isolated if no reference responds, and reports a storm as a storm',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'gateway-down' })

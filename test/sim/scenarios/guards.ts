@@ -84,7 +84,7 @@ const viewScenarios: readonly Scenario[] = [
   })),
   byView('maintenance: Proxmox has it in maintenance', 'maintenance', () => ({ inMaintenance: ['pve1'] })),
   {
-    name: 'peers-unknown: Proxmox is configured and no view has come; the hold is reported',
+    name: 'peers-unknown: a host is held, and the hold is reported, while the configured cluster has not been read',
     run: (under) => {
       const sim = site(under)
       feeding(sim, () => undefined)
@@ -103,7 +103,7 @@ const viewScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a clean view that comes between the decision and the OFF is asked again',
+    name: 'the guards are checked again if a cluster view arrives between the decision and the OFF',
     run: (under) => {
       const sim = site(under)
       let members: string[] = []
@@ -174,7 +174,7 @@ const deafScenarios: readonly Scenario[] = [true, false].map((wasHeard) => ({
 
 const seenScenarios: readonly Scenario[] = [
   {
-    name: 'self-isolated: no reference answers',
+    name: 'self-isolated: no host is cut while no reference responds',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'gateway-down' })
@@ -186,7 +186,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'self-isolated: with all others off the default gateway stands in, and with two unresponsive it does not',
+    name: 'self-isolated: the default gateway is the reference if all other hosts are off, but not if two are unresponsive',
     run: (under) => {
       const gateway = { name: 'default gateway', address: '192.0.2.254', channels: ['icmp'], standsIn: true } as const
       const sim = site(under, withPolicy({ references: [gateway] }))
@@ -202,7 +202,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'evidence-missing: a probe that cannot work proves nothing',
+    name: 'evidence-missing: a broken probe is not evidence that a host is dead',
     run: (under) => {
       const sim = site(under)
       sim.lies.push({ host: 'pve1', channel: 'https:8006', says: 'probe-broken' })
@@ -215,7 +215,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'evidence-missing: silence that is too old is none',
+    name: 'evidence-missing: probe failures that are too old are not evidence',
     run: (under) => {
       const sim = site(under)
       sim.order({ by: 'op', order: 'pause', target: '*', reason: 'x' })
@@ -228,7 +228,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'updating: an update of the host is under way, and ends or is renewed',
+    name: 'updating: a host is held during its update, and is recovered once the update’s lease expires',
     run: (under) => {
       const sim = site(under)
       const request = {
@@ -248,7 +248,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a probe that breaks for the last look stops the operation',
+    name: 'a probe that breaks during the final check stops the operation',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -261,7 +261,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'host-alive: one probe that still answers is life',
+    name: 'host-alive: a host counts as alive while one probe still gets a reply',
     run: (under) => {
       const sim = site(under)
       sim.lies.push({ host: 'pve1', channel: 'https:8006', says: 'silence' })
@@ -271,7 +271,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'startup-grace: a host that was dead before we came waits for the grace',
+    name: 'startup-grace: a host that was dead before the watchdog started is not cut until the grace ends',
     run: (under) => {
       const setup = withPolicy({ startupGraceMs: 10 * MINUTE })
       const hosts = setup.world.hosts.map((each) => ({
@@ -296,7 +296,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a node whose network comes back while its rescue is waited for is not cycled',
+    name: 'a node whose network comes back during the wait for its rescue is not cycled',
     run: (under) => {
       const sim = site(under, withPolicy({}, { rescueWaitMs: 3 * MINUTE }))
       sim.act({ kind: 'cut-net', host: 'pve1' })
@@ -317,7 +317,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'cycle-in-flight: a pause between two cycles',
+    name: 'cycle-in-flight: the watchdog waits between two cycles',
     run: (under) => {
       const sim = site(under, withPolicy({ cycleSpacingMs: 5 * MINUTE }))
       untilCut(sim)
@@ -330,7 +330,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'power-device-unreachable: a strip that does not answer is relied on for nothing',
+    name: 'power-device-unreachable: a strip that does not respond is not used',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'strip-offline', strip: 'strip' })
@@ -343,7 +343,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'shut-down: a host that draws standby watts only was shut down',
+    name: 'shut-down: a host that draws only standby power counts as shut down',
     run: (under) => {
       const sim = site(under, withPolicy({ standbyWatts: 8 }))
       sim.act({ kind: 'shutdown', host: 'pve1' })
@@ -385,7 +385,7 @@ const seenScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'maintenance and a pause of one host hold, until they end',
+    name: 'maintenance and a pause of one host hold that host until they end',
     run: (under) => {
       const sim = site(under)
       sim.order({ by: 'op', order: 'maintenance', host: 'pve1', forMs: 20 * MINUTE, reason: 'x' })

@@ -37,7 +37,7 @@ function named(aliases: readonly string[], first = 0): Setup {
 /** What the devices themselves say of the configured outlets. */
 const namingScenarios: readonly Scenario[] = [
   {
-    name: 'outlet-name-mismatch: outlets that were counted from 1 cut no healthy host',
+    name: 'outlet-name-mismatch: no healthy host is cut if outlets were mistakenly numbered from 1',
     run: (under) => {
       const sim = site(under, named([...NAMES, 'lamp'], 1))
       demand(sim, sim.inbox.fires('OutletNameMismatch', 'pve1'), 'an alert says so before anything is down')
@@ -68,7 +68,7 @@ const namingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a strip that was away at the start is heard later, and its names count then',
+    name: 'the outlet names of a strip that was offline at the start are checked once it responds',
     run: (under) => {
       const sim = new Simulation({ setup: named([...NAMES, 'lamp'], 1), ...under, watch: (each) => new Safety(each) })
       sim.act({ kind: 'strip-offline', strip: 'strip' })
@@ -115,7 +115,7 @@ const namingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an outlet that is given the name of its host is not doubted',
+    name: 'an outlet that is renamed after its host is not suspected of a wrong mapping',
     run: (under) => {
       const sim = site(under, named(['pve2', 'Plug 2', 'pve3']))
       sim.act({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'PVE1 server' })
@@ -125,7 +125,7 @@ const namingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a doubted outlet leaves the host to its next power device',
+    name: 'if the mapping of an outlet is in doubt, the host’s next power device is used',
     run: (under) => {
       const { world, ...rest } = fullSite()
       const aliases = ['duo', 'nas', 'free']
@@ -142,7 +142,7 @@ const namingScenarios: readonly Scenario[] = [
 export const mappingScenarios: readonly Scenario[] = [
   ...namingScenarios,
   {
-    name: 'a host that answers while its outlet is off locks the mapping, and is on again at once',
+    name: 'if a host responds while its outlet is off, the mapping is locked and the outlet is turned on immediately',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 5 })
@@ -158,7 +158,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'another host that stops responding with the OFF locks the mapping, and is on again at once',
+    name: 'if another host stops responding at the OFF, the mapping is locked and the outlet is turned on immediately',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 1 }] })
@@ -173,7 +173,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'one missed reply of another host is asked again before it counts',
+    name: 'another host that misses one reply is probed again before that counts against the mapping',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -212,7 +212,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a supervised cycle of a wrong mapping proves nothing and says so',
+    name: 'a supervised cycle of a wrong mapping reports that it verified nothing',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
@@ -224,7 +224,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a verified cycle clears the doubt',
+    name: 'a verified cycle clears the doubt about a mapping',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'rename-outlet', strip: 'strip', outlet: 0, alias: 'something else' })
@@ -241,7 +241,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a host that answers between two looks that say it has no power is doubted',
+    name: 'the mapping is in doubt if a host responds between two readings that show no power',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'replug', host: 'pve1', supplies: [{ strip: 'strip', outlet: 3 }] })
@@ -263,7 +263,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a look that is older than the command’s own reading changes nothing',
+    name: 'a poll that is older than the command’s own reading changes nothing',
     run: (under) => {
       const sim = site(under)
       sim.pollDelayMs = 20 * SECOND
@@ -276,7 +276,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an outlet that draws too much for five minutes is reported once, and when it is over',
+    name: 'an outlet that draws too much power for five minutes is reported once, and again when that ends',
     run: (under) => {
       const setup = threeHosts()
       const devices = setup.policy.devices.map((device) => ({
@@ -295,7 +295,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a verify of a host on two supplies takes both away',
+    name: 'verifying a host with two power supplies turns both off',
     run: (under) => {
       const sim = site(under, fullSite())
       sim.order({ ...verify, target: 'duo' })
@@ -304,7 +304,7 @@ export const mappingScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a verify whose host never comes back says so',
+    name: 'a verification reports that its host never came back',
     run: (under) => {
       const sim = site(under, withPolicy({}, { bootGraceMs: 5 * MINUTE }))
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 1 })

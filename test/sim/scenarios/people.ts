@@ -15,7 +15,7 @@ function switchOrder(
 /** Operators and people at the outlets: their word, and their hand. */
 export const peopleScenarios: readonly Scenario[] = [
   {
-    name: 'an outlet that a person turned off is never turned on by us',
+    name: 'the watchdog never turns on an outlet that a person turned off',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
@@ -40,7 +40,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'switched-off-by-operator: a person’s OFF between two looks is noticed before the cycle begins',
+    name: 'switched-off-by-operator: a manual OFF between two polls is noticed before the cycle begins',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -54,7 +54,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a person who turns it on in the hold ends the hold',
+    name: 'the off hold ends when a person turns the outlet on',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -66,7 +66,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'off --for returns on by itself',
+    name: 'an outlet turned off with --for is turned on again automatically',
     run: (under) => {
       const sim = site(under)
       const answer = sim.order(switchOrder('pve1', 'off', { untilMs: HOUR }))
@@ -85,7 +85,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'off without an end is refused; until-released lasts until the word on',
+    name: 'an OFF without an end time is refused, and until-released lasts until an ON is requested',
     run: (under) => {
       const sim = site(under)
       demand(sim, sim.order(switchOrder('pve1', 'off'))?.code === 'end-missing', 'an end must be named')
@@ -100,7 +100,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a person who turns on what an operator had turned off ends that order',
+    name: 'a manual ON ends an operator’s request to keep the outlet off',
     run: (under) => {
       const sim = site(under)
       sim.order(switchOrder('pve1', 'off', { untilMs: 'release' }))
@@ -112,7 +112,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an operator’s OFF during a cycle takes it over; the timer is disarmed',
+    name: 'an operator’s OFF during a cycle takes the cycle over and disarms the timer',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -132,7 +132,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an operator’s OFF that took over a cycle and ends soon does not hand back to it',
+    name: 'a cycle does not resume after a short operator’s OFF that took it over',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -198,7 +198,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a protected outlet is switched only with --protected, an unknown or unmapped one never',
+    name: 'a protected outlet is switched only with --protected, and an unknown or unmapped one never is',
     run: (under) => {
       const sim = site(under, fullSite())
       demand(sim, sim.order(switchOrder('nas', 'cycle'))?.code === 'protected-outlet', 'refused')
@@ -229,7 +229,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'half of two supplies: a person turns off one before we have touched any',
+    name: 'two supplies: a person turns one off before the watchdog has switched either',
     run: (under) => {
       const sim = site(under, fullSite())
       sim.mishap({ kind: 'lost', op: 'arm', device: 'rack' })
@@ -243,7 +243,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'half of two supplies: another device that answers for the untouched one has nothing turned on',
+    name: 'two supplies: nothing is turned on if a different device responds for the untouched outlet',
     run: (under) => {
       const sim = site(under, fullSite())
       // It dies before the first OFF; then both devices answer as strangers.
@@ -256,7 +256,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'order-stale: an order to cut power that waited for its device is not carried out later',
+    name: 'order-stale: a request to cut power that waited too long for its device is not carried out',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'slow', op: 'arm', ms: 3 * MINUTE })
@@ -269,7 +269,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a dead host that comes back before its ordered cycle cuts it keeps its power',
+    name: 'a dead host keeps its power if it comes back before the requested cycle cuts it',
     run: (under) => {
       const sim = site(under, withPolicy({ mode: 'dry-run' }))
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -285,7 +285,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a bare outlet can be turned off and comes back',
+    name: 'an outlet without a host can be turned off and is turned on again',
     run: (under) => {
       const sim = site(under)
       sim.order(switchOrder('strip/3', 'off', { untilMs: 10 * MINUTE }))
@@ -294,7 +294,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a new end replaces the old one, also under the outlet’s own name',
+    name: 'a new end time replaces the old one, even if the request names the outlet instead of the host',
     run: (under) => {
       const sim = site(under)
       sim.order(switchOrder('pve1', 'off', { untilMs: 5 * HOUR }))
@@ -306,7 +306,7 @@ export const peopleScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'both outlets of a host on two supplies come back when its order ends, also after a reload',
+    name: 'both outlets of a host with two supplies are turned on when its OFF expires, even after a reload',
     run: (under) => {
       const setup = fullSite()
       const sim = site(under, setup)

@@ -4,7 +4,7 @@ import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, wi
 /** What goes wrong between us and the outlets, and that they end on. */
 export const powerScenarios: readonly Scenario[] = [
   {
-    name: 'a timed-out OFF that lands late is no failure, and ends on',
+    name: 'a timed-out OFF that lands late is not a failure, and the outlet ends up on',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_000 })
@@ -16,7 +16,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an OFF that lands after the operation has turned back is seen by the settling',
+    name: 'an OFF that lands after the operation was rolled back is noticed while the outlet settles',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
@@ -32,7 +32,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a device that is slow to arm gets its OFF right after another look',
+    name: 'a device that is slow to arm gets its OFF right after another probe of the host',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'slow', op: 'arm', ms: 12 * SECOND })
@@ -54,7 +54,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an OFF that the device refuses is not simply sent again: the host is asked before the next',
+    name: 'after the device refuses an OFF, the host is probed again before the retry',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'refused', op: 'off' })
@@ -66,7 +66,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an OFF that is doubled and lands again later does not outlive the ON',
+    name: 'a duplicated OFF that lands later does not leave the outlet off',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'doubled', op: 'off', ms: 14_500 })
@@ -89,7 +89,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an acknowledged OFF without a reading is looked at before it counts',
+    name: 'an acknowledged OFF without a reading counts only after the outlet is read',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'unread', op: 'off' })
@@ -109,7 +109,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a strip that vanishes between OFF and ON is the loudest alert, and is tried for ever',
+    name: 'a strip that vanishes between OFF and ON raises the most urgent alert, and is retried indefinitely',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -183,7 +183,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'another device that answers just before the OFF is noticed',
+    name: 'a different device that responds just before the OFF is noticed',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'other-identity', op: 'identify' })
@@ -193,7 +193,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'two supplies are both off, verified, before the hold, and both on after it',
+    name: 'two supplies are both verified off before the hold, and both turned on after it',
     run: (under) => {
       const sim = site(under, fullSite())
       sim.mishap({ kind: 'lost', op: 'off', device: 'rack' })
@@ -209,7 +209,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'half of two supplies cannot be turned off: both are on again',
+    name: 'if one of two supplies cannot be turned off, both end up on',
     run: (under) => {
       const sim = site(under, fullSite())
       sim.mishap({ kind: 'refused', op: 'off', device: 'rack', times: 3 })
@@ -219,7 +219,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'the next level takes over where the first cannot be reached, or cannot switch',
+    name: 'the next level takes over if the first is unreachable or cannot switch',
     run: (under) => {
       const offline = site(under, fullSite())
       offline.act({ kind: 'strip-offline', strip: 'rack' })
@@ -258,7 +258,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a device without timers is cycled all the same',
+    name: 'a device without timers is still cycled',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'set-timers', strip: 'strip', supported: false })
@@ -289,7 +289,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'the request behind a cycle ends: what is off is turned on',
+    name: 'the outlet is turned on when the request behind its cycle ends',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -300,7 +300,7 @@ export const powerScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a recovery’s request does not run out while its cycle is under way',
+    name: 'a recovery’s request does not expire while its cycle is in progress',
     run: (under) => {
       const sim = site(under, withPolicy({}, { bootGraceMs: SECOND, offHoldMs: 20 * MINUTE }))
       untilCut(sim)

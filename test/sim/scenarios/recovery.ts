@@ -27,7 +27,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'five cycles, then a lockout that only a person or sustained health clears',
+    name: 'five cycles cause a lockout that only a person or sustained health clears',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 7 })
@@ -66,7 +66,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'eight cycles in a rolling day lock as well',
+    name: 'eight cycles within a rolling day also cause a lockout',
     run: (under) => {
       const sim = site(under, withPolicy({ maxCyclesPerDay: 2, clearAfterHealthyMs: MINUTE }))
       for (let outage = 0; outage < 2; outage += 1) {
@@ -80,7 +80,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a host that answers the last look is not cut',
+    name: 'a host that responds to the final check is not cut',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -93,7 +93,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'without an answer to the last look nothing is cut',
+    name: 'nothing is cut if the final check returns no result',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -119,7 +119,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'wedged: such a host alerts only, unless configured',
+    name: 'wedged: a wedged host only raises an alert unless cycling it is configured',
     run: (under) => {
       const alert = site(under)
       alert.act({ kind: 'wedge', host: 'pve1' })
@@ -165,7 +165,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'two hosts on two strips: one at a time all the same',
+    name: 'two hosts on two strips are still cycled one at a time',
     run: (under) => {
       const sim = site(under, fullSite())
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -191,7 +191,7 @@ export const recoveryScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a power operation that is given up again and again waits longer each time, and is reported',
+    name: 'a power operation that is abandoned repeatedly backs off longer each time, and is reported',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'unread', op: 'identify', times: 1000 })

@@ -6,7 +6,7 @@ const IN_1970 = -WALL_START + 10_000
 /** Crashes, reboots, clocks, full disks and lost states. */
 export const restartScenarios: readonly Scenario[] = [
   {
-    name: 'a restart in the hold goes on where it was: same hold, same count',
+    name: 'a restart during the off hold resumes with the same hold and the same count',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -20,7 +20,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'what is overdue at a restart is turned on at once',
+    name: 'an outlet whose ON is overdue at a restart is turned on immediately',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -34,7 +34,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a reboot into 1970 does not lengthen the hold beyond its time from the start',
+    name: 'after a reboot into 1970 the outlet stays off for at most one full hold',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'set-timers', strip: 'strip', supported: false })
@@ -69,7 +69,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'with a clock that was set back an operator’s OFF for two hours lasts no longer',
+    name: 'an operator’s OFF for two hours lasts no longer if the clock was set back',
     run: (under) => {
       const sim = site(under)
       sim.order({
@@ -105,7 +105,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a crash after the OFF left and before its answer: it is looked at, not sent blindly, and ends on',
+    name: 'after a crash between an OFF and its reply, the outlet is read instead of switched blindly, and ends up on',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_000 })
@@ -122,7 +122,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a crash in the check forgets the operation, and decides again after the grace',
+    name: 'a crash during the check drops the operation, and the decision is made again after the grace',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -145,7 +145,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an operator’s cycle that restarts before its OFF asks again who the device is, and goes on',
+    name: 'an operator’s cycle that restarts before its OFF checks the device’s identity again and continues',
     run: (under) => {
       const sim = site(under)
       sim.crashes.plan({ point: 'after-commit', nth: 1, fate: { downMs: SECOND } })
@@ -156,7 +156,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an OFF in flight when the operation turned back, and then a restart: it ends on all the same',
+    name: 'the outlet ends up on after a restart with an OFF in flight and the operation rolled back',
     run: (under) => {
       const sim = site(under)
       sim.mishap({ kind: 'late', op: 'off', ms: 14_900 })
@@ -191,7 +191,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'an operator’s cycle that restarts before its OFF does not switch a stranger',
+    name: 'an operator’s cycle that restarts before its OFF does not switch a different device',
     run: (under) => {
       const sim = site(under)
       sim.crashes.plan({ point: 'after-commit', nth: 1, fate: { downMs: SECOND } })
@@ -205,7 +205,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'with the database lost the breadcrumb is honoured, and nothing is begun until an operator has looked',
+    name: 'after the database is lost the breadcrumb is honoured, and no cycle starts until an operator has checked',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -223,7 +223,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a breadcrumb of another device identity is not honoured on a stranger',
+    name: 'a breadcrumb is not honoured on a device with a different identity',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -255,7 +255,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'with the disk full nothing is begun, and what is off is turned on',
+    name: 'on a full disk no cycle starts, and outlets that are off are turned on',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -272,7 +272,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a disk that is full when the OFF should leave: nothing leaves',
+    name: 'no OFF is sent if the disk is full when it is due',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -284,7 +284,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a process that stood still drops what it knew: a suspend is no failure',
+    name: 'a suspended process discards its observations, so that the suspension does not count as a failure',
     run: (under) => {
       for (const counted of [true, false]) {
         const sim = site(under)
@@ -300,7 +300,7 @@ export const restartScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a round that was asked before the process stood still counts for nothing',
+    name: 'a probe round that began before the process was suspended is ignored',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })

@@ -4,7 +4,7 @@ import { demand, type Scenario, site, untilCut, wait } from './scenario.ts'
 /** Being asked to stop, and being given another configuration, in the midst of a cycle. */
 export const stopAndReloadScenarios: readonly Scenario[] = [
   {
-    name: 'SIGTERM in the hold turns on first; without timers',
+    name: 'SIGTERM during the off hold turns the outlet on first if the device has no timer',
     run: (under) => {
       const sim = site(under)
       sim.act({ kind: 'set-timers', strip: 'strip', supported: false })
@@ -19,7 +19,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'SIGTERM in the hold leaves it to a timer that is armed; a restart in time goes on',
+    name: 'SIGTERM during the off hold leaves the ON to an armed timer, and a timely restart resumes the cycle',
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
@@ -44,7 +44,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a reload cannot retarget a power operation under way, nor begin on an outlet that was taken away',
+    name: 'a reload can neither retarget a running power operation nor start one on a removed outlet',
     run: (under) => {
       const setup = threeHosts()
       const [first, ...rest] = setup.policy.hosts
@@ -70,7 +70,7 @@ export const stopAndReloadScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'a reload that drops the host, or turns to dry-run, in mid-cycle still ends on',
+    name: 'the outlet ends up on if a reload in mid-cycle removes the host or switches to dry-run',
     run: (under) => {
       const setup = threeHosts()
       const without = { ...setup.policy, hosts: setup.policy.hosts.slice(1) }

@@ -25,7 +25,7 @@ function stormSetup(): Setup {
 /** Many hosts unresponsive at once. */
 export const stormScenarios: readonly Scenario[] = [
   {
-    name: 'storm: too many at once are not cycled; after half an hour one canary is, alone',
+    name: 'storm: if too many hosts fail at once none is cycled, except a single canary after half an hour',
     run: (under) => {
       const sim = site(under, stormSetup())
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
@@ -44,7 +44,7 @@ export const stormScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'storm: a canary needs its references',
+    name: 'storm: a canary is cycled only if the references respond',
     run: (under) => {
       const sim = site(under, stormSetup())
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'hang', host: name })
@@ -54,7 +54,7 @@ export const stormScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'storm: hosts of which nothing is known count as well',
+    name: 'storm: hosts in an unknown state count too',
     run: (under) => {
       const sim = site(under, stormSetup())
       sim.act({ kind: 'hang', host: 'pve1' })
@@ -65,7 +65,7 @@ export const stormScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'storm: one host whose name was mistyped does not count, two do, and so does one that was heard',
+    name: 'storm: one host with a mistyped name does not count, but two do, and so does one that has responded before',
     run: (under) => {
       const begin = (...names: string[]) => {
         const sim = new Simulation({ setup: threeHosts(), ...under, watch: (each) => new Safety(each) })
@@ -101,7 +101,7 @@ export const stormScenarios: readonly Scenario[] = [
     },
   },
   {
-    name: 'storm: the next storm has no canary of the last',
+    name: 'storm: a new storm does not inherit the canary of the previous one',
     run: (under) => {
       const sim = site(under, stormSetup())
       for (const name of ['pve1', 'pve2', 'pve3']) sim.act({ kind: 'cut-net', host: name })

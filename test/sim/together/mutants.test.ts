@@ -39,7 +39,7 @@ const also = (after: Action['work']['do'], work: Action['work']) =>
 const MUTANTS: readonly Mutant[] = [
   {
     name: 'HA is armed in the middle of the shutdown',
-    story: 'HA stays disarmed when the time of a disarm ends in the middle of the shutdown',
+    story: 'HA stays disarmed if a timed disarm expires in the middle of the shutdown',
     mutate: also('shutdown-node', { do: 'arm-ha', way: 'disarm' }),
     fault: /^pve1 fenced itself/,
   },
@@ -62,13 +62,13 @@ const MUTANTS: readonly Mutant[] = [
     fault: /^not restored: HA disarmed/,
   },
   {
-    name: 'noout is cleared whoever has set it',
+    name: 'noout is cleared no matter who set it',
     story: 'noout that a person has set outlasts a power failure',
     mutate: also('arm-ha', { do: 'ceph-flags', set: false, flags: ['noout'] }),
     fault: /^undid what a person set: noout/,
   },
 ]
 
-test.each(MUTANTS)('noticed: $name', ({ story, mutate, fault }) =>
+test.each(MUTANTS)('a story detects the mutant: $name', ({ story, mutate, fault }) =>
   expect(play({ ...STORIES[story], morningMinutes: 6 }, mutate)).rejects.toThrow(fault),
 )

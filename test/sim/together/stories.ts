@@ -18,7 +18,7 @@ const story = (layout: Script['layout'], ...episodes: Script['episodes']): Scrip
 
 /** Nights that are written down, because they once went wrong or because a mutant needs them. */
 export const STORIES = {
-  'HA stays disarmed when the time of a disarm ends in the middle of the shutdown': story(
+  'HA stays disarmed if a timed disarm expires in the middle of the shutdown': story(
     THREE_NODES,
     [0, (site) => disarm(site, 'pve1', 'ignore', 2.3 * MINUTE_MS)],
     [0, (site) => powerFailure(site, 4.5 * MINUTE_MS)],

@@ -36,13 +36,13 @@ const MUTANTS: readonly (Mutant & { readonly first: string })[] = [
     first: 'a power failure lets dpkg finish',
   },
   {
-    name: 'an outdated sight decides',
+    name: 'an outdated observation is used for a decision',
     edits: edit('updates/step.ts', 'input.turn === run.turn', 'true'),
-    first: 'a sight from before',
+    first: 'an observation that is stale',
   },
 ]
 
-test.each(MUTANTS)('that $name is noticed', async (mutant) => {
+test.each(MUTANTS)('a story detects the mutant: $name', async (mutant) => {
   const core = await mutate(mutant)
   const [, story] = Object.entries(STORIES).find(([name]) => name.startsWith(mutant.first)) ?? []
   expect(failureOf(() => story?.((options) => new UpdateNight(core, options)))).toMatch(/^AssertionError/)

@@ -56,7 +56,7 @@ const arbitraryNight = fc.record({
 })
 
 test(
-  'whatever happens in a night of updates, all runs again, or a person is called and nothing more is touched',
+  'after any night of updates everything runs again, or a person is alerted and nothing more is changed',
   () => {
     const mornings = { ended: 0, stopped: 0 }
     fc.assert(

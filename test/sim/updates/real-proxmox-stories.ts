@@ -102,7 +102,7 @@ export const realProxmoxStories: Stories = {
     expect(sim.story(20)).toMatch(/taking over the update of pve1 \(upgrading\)/)
   },
 
-  'a host that is down a second time is said to be back after the second absence alone'(open) {
+  'a host that goes down twice is reported as back with only the duration of its second absence'(open) {
     const { sim } = open({ guests: [] })
     sim.order({ order: 'pause', target: '*', by: 'cli:root', reason: 'cabling' })
     for (const absentMs of [10 * MINUTE, 3 * MINUTE]) {

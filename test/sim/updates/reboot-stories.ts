@@ -90,7 +90,7 @@ export const rebootStories: Stories = {
     expect(night.order('run').stops('wrong-kernel').sim.count('cycle-done')).toBe(2)
   },
 
-  'without a one-shot entry the plan says so, and one cycle is all'(open) {
+  'without a one-shot boot entry the plan says so, and the host is cycled only once'(open) {
     const night = open(CYCLES)
     Object.assign(night.inside('pve1'), { noOneShot: 'GRUB cannot write to LVM', newKernelHangs: true })
     expect(night.plan().hosts[0]?.ifRebootHangs).toMatch(/Only a person at the console can go back .* LVM/)
@@ -135,7 +135,7 @@ export const rebootStories: Stories = {
     expect(night.sim.has('cycle-planned')).toBe(false)
   },
 
-  'an abort does not make a kernel the default that has hung before'(open) {
+  'an abort does not make a kernel that has hung before the default'(open) {
     const night = open(CYCLES)
     Object.assign(night.inside('pve1'), { packages: [], installedKernel: NEW_KERNEL, fallbackKernel: OLD_KERNEL })
     night.order('run', PVE1).until('the trial', () => night.run.hosts[0]?.trial !== undefined)

@@ -135,7 +135,7 @@ export const runStories: Stories = {
     night.order('resume').finishes()
   },
 
-  'a sight from before an order, or one that has aged, decides nothing'(open) {
+  'an observation that is stale or predates a request is not used for decisions'(open) {
     const night = open().order('run', PVE1).reaches('pve1', 'rebooting')
     const { id: run, turn } = night.run
     const sight = night.look([{ host: 'pve1', cluster: 'main', mobility: false }])
@@ -161,7 +161,7 @@ export const runStories: Stories = {
     expect(night.inside('pve1').units.size).toBe(1)
   },
 
-  'while dpkg runs nobody cuts the host, however dead it looks'(open) {
+  'a host is never cut while dpkg runs, however dead it looks'(open) {
     const night = open({ guests: [] })
     night.inside('pve1').upgradeMs = 2 * HOUR
     const { sim } = night.order('run').installs('pve1')

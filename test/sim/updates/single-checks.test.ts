@@ -137,7 +137,7 @@ test('a host is not begun if the window has closed during its check', () => {
 
 test.each<[string, Change]>([
   ['the watchdog is stopping', ({ state }) => Object.assign(roundOf(state), { stopping: true })],
-  ['the sight was taken for another run', ({ input }) => Object.assign(input, { run: 'another' })],
+  ['the observation was made for another run', ({ input }) => Object.assign(input, { run: 'another' })],
 ])('no reboot is sent if %s', (_, change) => {
   expect(replay(changed('the reboot', change))).toMatchObject({ sent: [], step: 'rebooting' })
 })
