@@ -166,7 +166,8 @@ test('every rule in every cell of the table of holds applies in at least one sit
   expect(untested).toEqual([])
 })
 
-test('a power failure plan that has begun goes on after a switch to dry-run', () => {
+test('after a switch to dry-run the power failure plan finishes its stage, but begins no other', () => {
+  expect(holdsOn(inDryRun(onBattery(calm())), 'power-stage', PVE2, NOON)).toMatchObject([{ code: 'dry-run' }])
   expect(holdsOn(inDryRun(onBattery(calm())), 'power-failure', PVE2, NOON)).toEqual([])
 })
 

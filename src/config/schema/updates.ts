@@ -89,7 +89,7 @@ export const updates = section({
       '`cycle` power-cycles a host whose reboot hangs, and boots the previous kernel if its boot loader allows that.',
     ),
   waitDeadlineMs: deadline('45m').describe(
-    'How long a run waits for a backup, a lock, Ceph or an alert before it pauses.',
+    'How long a run waits for a backup, a lock, Ceph or an alert before it stops.',
   ),
   migrationDeadlineMs: deadline('1h').describe('How long one migration may take.'),
   upgradeDeadlineMs: deadline('1h').describe('How long the upgrade of one host may take. dpkg is never killed.'),

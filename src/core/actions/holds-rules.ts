@@ -66,6 +66,13 @@ export const dryRunAtStart: Rule = {
       : undefined,
 }
 
+/** A dry-run that was forced by a doubt about the state does not count, because it would leave nodes on a dying battery. */
+export const dryRunConfigured: Rule = {
+  code: 'dry-run',
+  when: 'The configured mode is dry-run.',
+  check: ({ policy }) => (policy.mode === 'dry-run' ? 'The mode is dry-run: no stage begins.' : undefined),
+}
+
 const REQUESTED = {
   operator: 'The host is paused.',
   maintenance: 'The host is in maintenance.',

@@ -5,6 +5,7 @@ import {
   anyHostUpdate,
   dryRun,
   dryRunAtStart,
+  dryRunConfigured,
   guestPatching,
   haNeededDisarmed,
   hostOnBattery,
@@ -97,6 +98,7 @@ const GUEST = {
 /** The table of holds. `npm run generate` writes it to docs/holds.md. */
 export const HOLDS = {
   ...SWITCHING,
+  'power-stage': { what: 'Begin a stage of the power failure plan', ...ORDER, 'dry-run': [dryRunConfigured] },
   'power-failure': {
     what: 'Carry out a step of the power failure plan',
     ...ORDER,

@@ -1,3 +1,4 @@
+import { holdsOn } from '../actions/holds.ts'
 import { list, spell } from '../phrase.ts'
 import { isIdle, isSettled, runsWatchdog } from '../queries/plan-progress.ts'
 import type { HostProgress } from '../state/features/ups.ts'
@@ -55,17 +56,14 @@ function runStage(edit: OutageEdit, index: number): void {
   if (own.length === 0 && !isShedding) return
   const first = own[0]?.due ?? due[0]?.due
   if (first !== undefined && stage.begunAt === undefined) {
-    if (isSwitchedToDryRun(edit)) return holdStage(edit, index, first)
+    // A plan that began in dry-run goes through its stages, to report them.
+    const holds = edit.outage.dryRun ? [] : holdsOn(edit.state, 'power-stage', {}, edit.now, ['dry-run'])
+    if (holds.length > 0) return holdStage(edit, index, first)
     beginStage(edit, index, first, own)
   }
   if (edit.outage.dryRun) return
   if (isShedding) shedGuests(edit, stage.plan.shedTags)
   for (const { host } of own) prepare(edit, index, host)
-}
-
-/** Only the configured mode counts. A dry-run that was forced by a doubt about the state must not leave nodes on a dying battery. */
-function isSwitchedToDryRun({ outage, state }: OutageEdit): boolean {
-  return !outage.dryRun && state.policy.mode === 'dry-run'
 }
 
 /**

@@ -298,7 +298,7 @@ describe('alert descriptions', () => {
   it('alert descriptions name the subject, the problem and the remaining margin', () => {
     const said = Object.fromEntries(findingsIn({ specs: cutOff3 }).map(({ name, sentence }) => [name, sentence]))
     expect(said.PveQuorumLost).toBe(
-      'pve3 has lost quorum: it sees no other node. The others have quorum. If HA is active on it, its watchdog resets it.',
+      'pve3 has lost quorum: it sees no other node. If HA is active on it, its watchdog resets it.',
     )
     expect(said.PveNodeOffline).toBe(
       'pve3 is offline in cluster home, according to pve1. It still responds, but has no quorum. The cluster may lose quorum if one more node fails.',

@@ -60,7 +60,7 @@ function fate({ nodes }: ClusterModel, node: string): string {
   const active = nodes.find(({ name }) => name === node)?.lrm?.watchdog === 'active'
   return active
     ? 'HA is active on it: unless it regains quorum within a minute, its watchdog resets it.'
-    : 'The others have quorum. If HA is active on it, its watchdog resets it.'
+    : 'If HA is active on it, its watchdog resets it.'
 }
 
 /** Reports whether a node is offline and not responding, which another alert covers. */
