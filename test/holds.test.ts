@@ -140,7 +140,11 @@ const SITUATIONS: [string, () => State, Expected, Target?][] = [
     all('ups-unknown', ...CYCLES, 'update-take-out'),
   ],
   ['the mode is dry-run', () => inDryRun(calm()), DRY_RUN],
-  ['dry-run is forced', () => edited((draft) => draft.putMeta({ forcedDryRun: 'The state was lost.' })), DRY_RUN],
+  [
+    'dry-run is forced',
+    () => edited((draft) => draft.putMeta({ forcedDryRun: 'The state was lost.' })),
+    { ...DRY_RUN, 'power-stage': undefined },
+  ],
 ]
 
 describe.each(SITUATIONS)('if %s', (_, stateOf, expected, target = PVE2) => {

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { circlesIn } from './tidy/circles.ts'
 import { forbidden, importsOf } from './tidy/directions.ts'
 import { ownFiles, places, root, text } from './tidy/files.ts'
 
@@ -49,6 +50,31 @@ describe.skipIf(reason)('import directions', () => {
   })
 })
 
+describe.skipIf(reason)('circles', () => {
+  const edges = sources
+    .filter((path) => !path.includes('/testing/'))
+    .flatMap((path) =>
+      // A lazy import is how a small declaration loads its implementation, which may use the declaration's types.
+      importsOf(text(path).replaceAll('import(', 'load('))
+        .filter((specifier) => specifier.startsWith('.'))
+        .map((specifier) => [path, posix.join(posix.dirname(path), specifier)] as const),
+    )
+
+  test('no source files import each other in a circle, not even for types', () => {
+    expect(circlesIn(edges)).toEqual([])
+    expect(circlesIn([...edges, ['src/core/time.ts', 'src/core/decide.ts']])).not.toEqual([])
+  })
+
+  test('no folders of core import each other in a circle', () => {
+    const between = edges
+      .filter(([from]) => from.startsWith('src/core/'))
+      .map((edge) => edge.map((path) => path.split('/')[2]))
+      .filter(([from, to]) => from !== to)
+    expect(circlesIn(between)).toEqual([])
+    expect(circlesIn([...between, ['state', 'power']])).not.toEqual([])
+  })
+})
+
 describe('the import rules', () => {
   test.each([
     ['src/core/a/b.ts', '../../ports/clock.ts'],
@@ -89,9 +115,8 @@ describe('the import rules', () => {
     ['src/app/proxmox/a.ts', '../../proxmox/api/endpoint.ts'],
     ['src/app/updates/a.ts', '../../ssh/updates/host-updater.ts'],
     ['src/app/daemon.ts', '../ssh/run-script.ts'],
-  ])('%s may not import %s', (path, specifier) => {
-    expect(forbidden(path, specifier)).toBeTypeOf('string')
-  })
+  ])('%s may not import %s', (path, specifier) => 
+    expect(forbidden(path, specifier)).toBeTypeOf('string'))
 
   test.each([
     ['src/core/a/b.ts', '../time.ts'],
@@ -112,16 +137,14 @@ describe('the import rules', () => {
     ['src/engine/actions/a.ts', '../../ports/write-access.ts'],
     ['src/engine/guests/a.ts', '../../ports/actions.ts'],
     ['src/app/proxmox/clients.ts', '../../proxmox/watch.ts'],
-  ])('%s may import %s', (path, specifier) => {
-    expect(forbidden(path, specifier)).toBeUndefined()
-  })
+  ])('%s may import %s', (path, specifier) => 
+    expect(forbidden(path, specifier)).toBeUndefined())
 
   test('the import scanner recognizes every form of import', () => {
     const source = `import 'a'\nimport type { X } from "b"\nexport * from 'c'\nimport {\n  d,\n} from 'd'
       const e = await import('e')\n// import 'f'\n/** from 'g' */\nconst text = "from 'h'"`
     expect(importsOf(source).sort()).toEqual(['a', 'b', 'c', 'd', 'e'])
-  })
-})
+  }))
 
 describe.skipIf(reason)('documentation', () => {
   const architecture = files.includes('ARCHITECTURE.md') ? text('ARCHITECTURE.md') : undefined

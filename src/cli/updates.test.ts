@@ -76,7 +76,9 @@ test('status, metrics and history show host, step and time, and never count an i
   expect(await updates('status')).toEqual(says('ok', /No update has run yet.*saturday 02:00-05:00.*opens in 2 h\./s))
   await updates('run', '--yes', '--now', '--no-wait')
   daemon.night.installs('pve2')
-  expect(await updates()).toEqual(says('ok', /1 of 3 hosts done, about \d+ min left.*pve2 +upgrading +\d.*pve3 +pending/s))
+  expect(await updates()).toEqual(
+    says('ok', /1 of 3 hosts done, about \d+ min left.*pve2 +upgrading +\d.*pve3 +pending/s),
+  )
   await updates('pause')
   const metrics = await (await fetch(`${served.url}/metrics`)).text()
   expect(metrics).toContain('_update_state{state="paused"} 1')
