@@ -6,7 +6,7 @@ import { fileAndTitle, ROWS } from './limits/rows.ts'
 const root = join(import.meta.dirname, '..')
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 
-/** A product of numbers and of other constants of the file. */
+/** Evaluates a constant that is a product of numbers and of other constants in the same file. */
 function constant(where: string): number {
   const [path = '', name = ''] = where.split(' ')
   const [outer = '', field] = name.split('.')
@@ -25,14 +25,16 @@ function constant(where: string): number {
 
 const UNITS: Readonly<Record<string, number>> = { KiB: 1024, MiB: 1024 ** 2, s: 1000, min: 60_000, days: 86_400_000 }
 
-/** `4 MiB` is 4,194,304. */
+/** Returns the numbers in a table cell with their units applied, so `4 MiB` becomes 4,194,304. */
 function numbersIn(cell: string): readonly number[] {
   return [...cell.matchAll(/([\d,]*\d)(?: (KiB|MiB|s|min|days)\b)?/g)].map(([, digits = '', unit = '']) => {
     return Number(digits.replaceAll(',', '')) * (UNITS[unit] ?? 1)
   })
 }
 
-/** The titles of a file's `it` and `test`, also with `.each` or `.for`; not of those with `.skip`, `.skipIf` or `.todo`. */
+/**
+ * Returns the titles of a file's tests, including those with `.each` or `.for`, but not `.skip`, `.skipIf` or `.todo`.
+ */
 function titlesIn(file: string): readonly string[] {
   const tests = /^ *(?:it|test)(?:\.concurrent)?(?:\.(?:each|for)\b.*?\))?\(\s*(['"`])(.*?)\1,/gms
   return [...read(file).matchAll(tests)].map(([, , title = '']) => title)

@@ -193,7 +193,7 @@ describe('dependencies', () => {
   })
 })
 
-/** The files of the project that a page links to, by their path from the root. */
+/** Returns the project files that a page links to, by their path from the root. */
 function links(path: string): string[] {
   const folder = path.includes('/') ? path.slice(0, path.lastIndexOf('/')) : ''
   return [...text(path).matchAll(/\]\(([^)\s#]+)(?:#[^)]*)?\)/g)]

@@ -12,7 +12,7 @@ const rows = [...text('test/sim/updates/README.md').matchAll(/^\| (\d+) \|.*\| (
   }),
 )
 
-/** Of stories, or of tests that are not skipped for good. */
+/** Returns the titles of a file's stories, or of its tests that are not permanently skipped. */
 function titlesIn(file: string): readonly string[] {
   const titles = file.endsWith('-stories.ts') ? /^ {2}(')(.+?)'[(:]/gm : /^ *(?:test|it)\(\s*(['"])(.+?)\1,/gm
   return [...text(file).matchAll(titles)].map(([, , title = '']) => title)

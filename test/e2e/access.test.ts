@@ -51,7 +51,7 @@ test('logins cost nothing until they are used, and a thousand wrong passwords do
   const site = await openSite(context)
   const list = join(site.directory, 'modules')
   const stalls = join(site.directory, 'stalls')
-  // A busy machine can cost a short round by itself. So rounds are long here, and stalls are judged by their CPU time.
+  // A busy machine can miss a short round by itself, so rounds are long here and stalls are measured in CPU time.
   site.configure((all) => ({ ...all, rounds: { interval: `${site.here(4_000)}ms`, failureThreshold: 2 } }))
   const NODE_OPTIONS = ['list-modules', 'note-stalls']
     .map((name) => `--import=${new URL(`./site/${name}.ts`, import.meta.url)}`)

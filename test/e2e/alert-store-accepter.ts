@@ -6,8 +6,8 @@ import { openStore } from '../../src/store/open.ts'
 import { sampleEvent } from '../../src/store/samples.ts'
 
 /**
- * Takes alerts in from many callers at once, and by commits of the engine, while a dispatcher moves them on from the
- * inbox and a worker delivers them; says the number of each alert once it was acknowledged, until it is killed.
+ * Accepts alerts from many concurrent callers and from engine commits, while a dispatcher drains the inbox and a worker
+ * delivers them. Prints the number of each alert once it is acknowledged, and runs until it is killed.
  */
 const [directory = '', first = '1', count = '10000'] = process.argv.slice(2)
 const CALLERS = 64
@@ -40,7 +40,7 @@ async function engine(): Promise<void> {
   }
 }
 
-/** From the inbox to a message, and the message before last delivered: what a dispatcher and a worker do, in short. */
+/** Imitates a dispatcher and a worker: turns inbox rows into deliveries, and starts sending the next delivery. */
 async function dispatcher(): Promise<void> {
   for (;;) {
     const done = store.alerts.transact((rows) => {

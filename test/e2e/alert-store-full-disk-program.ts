@@ -4,7 +4,7 @@ import type { CommitOutcome } from '../../src/ports/journal.ts'
 import { alertUpdate, delivery, eventOn, incident, note } from '../../src/store/alerts/samples.ts'
 import { openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
 
-/** Runs in a mount namespace of its own, on a small disk that it fills while alerts come in; prints what came of each. */
+/** Runs in its own mount namespace and fills a small disk while alerts come in. Prints the outcome of each alert. */
 const disk = process.argv[2] as string
 const directory = join(disk, 'state')
 const ballast = join(disk, 'ballast')
@@ -16,7 +16,7 @@ function fill(): void {
     try {
       for (;;) writeSync(fd, Buffer.alloc(size))
     } catch {
-      // Not one byte of this size is left.
+      // The disk has no room for another write of this size.
     }
   }
   closeSync(fd)
@@ -29,7 +29,7 @@ const accepted: string[] = []
 const refused = new Map<string, CommitOutcome>()
 const mixedGroups: string[][] = []
 
-/** One group of callers; which of them got the answer that their alert is written. */
+/** Sends one group of concurrent alerts, and returns how many of them were acknowledged. */
 async function group(): Promise<number> {
   const names = Array.from({ length: TOGETHER }, () => `${++number}`)
   const large = { summary: 'x'.repeat(2_000) }
@@ -43,7 +43,7 @@ async function group(): Promise<number> {
 
 const before = [await group(), await group()]
 fill()
-// What the journal has room for still goes in; then nothing does.
+// Writes still succeed while SQLite's journal has room, so keep writing until they fail.
 let last = await group()
 for (let tries = 0; last > 0 && tries < 100; tries += 1) last = await group()
 const whileFull = {

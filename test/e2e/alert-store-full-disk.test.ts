@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
-/** A disk of 1 MiB in a mount namespace of its own: it is gone with the process. */
+/** Runs a command with a 1 MiB disk in a private mount namespace, which disappears with the process. */
 function onSmallDisk(command: string): ReturnType<typeof spawnSync> {
   const mountPoint = mkdtempSync(join(tmpdir(), 'alert-disk-'))
   const script = `mount -t tmpfs -o size=1m none "$0" && exec ${command}`

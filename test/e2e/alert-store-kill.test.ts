@@ -9,13 +9,13 @@ import type { AlertUpdate } from '../../src/core/alert-catalog/types.ts'
 import { openOrFail } from '../../src/store/samples.ts'
 import { seededRandom } from './site/seeded-random.ts'
 
-/** `KILLS=100` for more; `KILL_SEED` to have the same moments again. */
+/** Set `KILLS=100` for more kills, or `KILL_SEED` to repeat the same moments. */
 const KILLS = Number(process.env.KILLS ?? 10)
 const random = seededRandom(Number(process.env.KILL_SEED ?? 20_251))
 const ALERTS = 10_000
-/** Callers, and the engine. */
+/** One alert can be in flight for each caller, and one for the engine. */
 const IN_FLIGHT = 65
-/** A state is taken over by the next process this many times. */
+/** The number of successive processes that use one state. */
 const LIVES = 5
 
 let directory: string
@@ -24,7 +24,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
-/** Runs the accepter until it has acknowledged `count` alerts, kills it there, and answers those it acknowledged. */
+/** Runs the accepter until it has acknowledged `count` alerts, kills it, and returns the acknowledged alerts. */
 async function killed(state: string, first: number, count: number): Promise<Set<string>> {
   const args = [join(import.meta.dirname, 'alert-store-accepter.ts'), state, `${first}`, `${ALERTS}`]
   const accepter = spawn(process.execPath, args)
@@ -44,7 +44,7 @@ async function killed(state: string, first: number, count: number): Promise<Set<
   return new Set(said.slice(0, said.lastIndexOf('\n')).split('\n'))
 }
 
-/** The number of each alert in the inbox: longer than any page. */
+/** Returns the number of each alert in the inbox, which is longer than any page. */
 function inboxOf(state: string): string[] {
   const database = new DatabaseSync(join(state, 'state.sqlite'), { readOnly: true })
   const rows = database.prepare('select incoming from inbox').all()
@@ -54,7 +54,7 @@ function inboxOf(state: string): string[] {
   )
 }
 
-/** All of them, newest first, a page at a time. */
+/** Reads all rows one page at a time, newest first. */
 function all<T extends { readonly id: number }>(
   list: (query: { limit: number; beforeId?: number }) => readonly T[],
 ): T[] {

@@ -1,12 +1,12 @@
 import { expect, type TestContext, test } from 'vitest'
 import { type AlertSite, firing, fromAlertmanager, openAlertSite, TOKEN } from './site/alert-site.ts'
 
-/** `watcher` expects the heartbeat of `watched`, which is sent as often as a service would allow. */
+/** `watcher` expects the heartbeat of `watched`, which is sent as often as a heartbeat service would allow. */
 async function watching(context: TestContext): Promise<{ watched: AlertSite; watcher: AlertSite }> {
   const watched = await openAlertSite(context)
   const watcher = await openAlertSite(context)
   watched.configure({ heartbeats: [beat(watched, watcher, 'home')] })
-  // The least that is configured is far more than the test needs; it is the grace at its own start that is waited for.
+  // The minimum settings are far longer than the test needs. What the test waits for is the watcher's startup grace.
   watcher.configure({ deadman: { expect: [{ name: 'home', every: '1s', grace: '1s' }] } })
   return { watched, watcher }
 }

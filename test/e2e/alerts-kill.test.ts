@@ -7,13 +7,13 @@ import { until } from './site/until.ts'
 
 const KILLS = Number(process.env.KILLS ?? 20)
 const ALERTS = 10_000
-/** Of one payload. */
+/** The number of alerts in one payload. */
 const TOGETHER = 25
 const CLIENTS = 8
 
 /**
- * Posts every alert until it is acknowledged, as Alertmanager does, spread over all kills; answers how many payloads had
- * to be sent again.
+ * Posts every alert until it is acknowledged, as Alertmanager does, spread over all kills. Returns the number of
+ * payloads that had to be resent.
  */
 async function postAll(site: AlertSite, acknowledged: Set<number>, kills: () => number): Promise<number> {
   let next = 0
@@ -21,7 +21,7 @@ async function postAll(site: AlertSite, acknowledged: Set<number>, kills: () => 
   const client = async () => {
     for (let from = next; from < ALERTS; from = next) {
       next += TOGETHER
-      // So that each kill meets a process that is at work.
+      // Pace the posts so that each kill hits a busy process.
       const due = Math.floor((from / ALERTS) * KILLS)
       await until(() => kills() >= due)
       const numbers = Array.from({ length: TOGETHER }, (_, index) => from + index)
@@ -67,7 +67,7 @@ test(`all ${ALERTS} acknowledged alerts are delivered although the daemon is kil
   const missing = [...acknowledged].filter((number) => !times.has(number))
   const why = async () => `${(await daemon.get('/api/v1/alerting')).text}\n${daemon.output}`
   expect({ all, missing: missing.slice(0, 10) }, all ? '' : await why()).toEqual({ all: true, missing: [] })
-  // A message holds at most 50 alerts, and one is under way at a time: that many may have come twice for each kill.
+  // A message holds at most 50 alerts and only one is in flight at a time, so each kill can duplicate that many.
   const twice = [...times.values()].reduce((sum, count) => sum + count - 1, 0)
   const resent = [...site.manners.deliveries.values()].reduce((sum, { times: count }) => sum + count - 1, 0)
   expect(twice).toBe(0)

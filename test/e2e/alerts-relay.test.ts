@@ -7,7 +7,7 @@ const PAYLOAD = fromAlertmanager([firing('QuorumLost', { cluster: 'home' })])
 const isIt = ({ alerts }: { alerts: readonly { labels: Readonly<Record<string, string>> }[] }) =>
   alerts.some(({ labels }) => labels.alertname === 'QuorumLost')
 
-/** Two relays with a channel each: A delivers at once, B waits and asks. */
+/** Starts two relays with one channel each. A delivers immediately, and B waits and then queries A. */
 async function relays(context: TestContext): Promise<{ a: AlertSite; b: AlertSite }> {
   const a = await openAlertSite(context)
   const b = await openAlertSite(context)
@@ -20,7 +20,7 @@ async function relays(context: TestContext): Promise<{ a: AlertSite; b: AlertSit
 
 const has = (site: AlertSite) => site.arrivals().some(isIt)
 
-/** Long enough for B to have asked and, if it were to, delivered: until it says so itself. */
+/** Waits until B reports that it dropped its copy, by which time it would have delivered if it were going to. */
 async function droppedBy(site: AlertSite, daemon: Awaited<ReturnType<AlertSite['start']>>): Promise<boolean> {
   return until(async () => {
     const { text } = await daemon.ask('GET', '/api/v1/alerts?status=firing')

@@ -9,7 +9,7 @@ test('an alert received by a webhook is delivered, followed by its resolution', 
   expect(await site.post('/hooks/alertmanager', fromAlertmanager([alert]))).toMatchObject({ status: 200 })
   const fired = await site.arrives(({ status }) => status === 'firing', 'the firing alert')
   expect(fired.alerts.map(({ labels }) => labels.alertname)).toEqual(['DiskFull'])
-  // Alertmanager repeats itself; nobody is notified twice.
+  // Alertmanager repeats its alerts, which must not cause a second notification.
   await site.post('/hooks/alertmanager', fromAlertmanager([alert]))
   const resolved = { ...alert, status: 'resolved', endsAt: '2026-03-01T02:25:00Z' }
   await site.post('/hooks/alertmanager', fromAlertmanager([resolved], 'resolved'))

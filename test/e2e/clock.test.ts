@@ -7,7 +7,7 @@ import { HOLD_MS, openSite } from './site/lab-site.ts'
 
 const YEARS_MS = 50 * 365 * 86_400_000
 
-/** A machine whose wall clock is set by somebody. */
+/** A clock whose wall time the test can change. */
 class JumpingClock extends SystemClock {
   offsetMs = 0
 

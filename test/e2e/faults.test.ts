@@ -50,7 +50,7 @@ function barePath(site: LabSite): string {
   return folder
 }
 
-/** Hosts that are asked by ICMP alone: without it nothing is known of them. */
+/** Opens a site whose hosts are probed only by ICMP, so their state is unknown without it. */
 async function byIcmp(context: Parameters<typeof openSite>[0], intervalMs = 1_000) {
   const site = await openSite(context)
   const path = barePath(site)
@@ -160,7 +160,9 @@ describe.concurrent('an incomplete configuration', () => {
   })
 })
 
-/** On every address, as the environment's daemon listens. */
+/**
+ * Finds a port that is free on every address, because a daemon configured by the environment listens on all of them.
+ */
 function freePort(): Promise<number> {
   return new Promise((resolve) => {
     const server = createServer().listen(0, () => {

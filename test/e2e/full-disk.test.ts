@@ -6,7 +6,7 @@ import type { DaemonProcess } from './site/daemon-process.ts'
 import { openSite } from './site/lab-site.ts'
 import { PATIENCE_MS, until } from './site/until.ts'
 
-/** Runs what follows with a small disk on the given folder, in a mount namespace of its own: gone with the process. */
+/** Returns a wrapper command that mounts a small disk on the folder, in a private mount namespace. */
 function onSmallDisk(folder: string): string[] {
   const user = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
   const script = 'folder=$1; shift; mount -t tmpfs -o size=6m none "$folder" && exec "$@"'
@@ -30,7 +30,7 @@ function fill(daemon: DaemonProcess): void {
     try {
       for (;;) writeSync(file, Buffer.alloc(size))
     } catch {
-      // Not one byte of this size is left.
+      // The disk has no room for another write of this size.
     }
   }
   closeSync(file)

@@ -77,7 +77,7 @@ test('an unfed watchdog is found, set up and tested, a hung VM is recovered, and
   expect(await run('guests watchdog test web --confirm db')).toEqual(shows('no', /Nothing was done/))
   expect(await run('guests watchdog test web --confirm web')).toEqual(shows('ok', /Test passed/))
 
-  // Its first visit must find it answering its probes.
+  // The VM must respond to its probes at the first poll.
   await running.seesAllUp()
   configure(true)
   await running.daemon.reload()

@@ -19,7 +19,9 @@ import { smallLab } from './site/lab-site.ts'
 import { slowness } from './site/slowness.ts'
 import { PATIENCE_MS, until } from './site/until.ts'
 
-/** The real driver against the strict emulator: what it answers, and what the relays have really done. */
+/**
+ * These tests run the real driver against the strict emulator, and check both its results and the state of the relays.
+ */
 const TRANSPORTS: readonly Transport[] = ['klap-v2', 'klap-v1', 'legacy-xor']
 const TIMEOUT_MS = 400
 
@@ -80,13 +82,13 @@ async function bench(
 }
 
 const never = () => new AbortController().signal
-/** However long this machine takes for it; how late an OFF may leave is tried beside the driver. */
+/** The deadline is generous enough for any machine. The driver's own tests cover how late an OFF may be sent. */
 const turnOff = ({ device }: Bench, outlet: string) => device.turnOff(outlet, never(), PATIENCE_MS)
 const isOn = ({ lab }: Bench, outlet: number) => lab.state().strips[0]!.outlets[outlet]!.on
 const timerOf = ({ lab }: Bench, outlet: number) => lab.state().strips[0]!.outlets[outlet]!.timer
 const relays = ({ lab }: Bench) => lab.state().strips[0]!.outlets.map(({ on }) => on)
 
-/** The state that a call answered, or the code of its failure and whether it may have landed. */
+/** Returns the state that a call reported, or its error code and whether it may have taken effect. */
 function summaryOf(outcome: Outcome<OutletReading>): string {
   if (outcome.ok) return outcome.value.state
   expect(outcome.error.sentence).not.toContain(LAB_CREDENTIALS.password)
@@ -143,7 +145,7 @@ describe.concurrent.each(TRANSPORTS)('%s', (transport) => {
     ],
     ['sessions that last a second', { sessionTimeoutSeconds: 1 }],
   ])('the driver switches an outlet despite %s', async ([, faults], context) => {
-    // None of it is a reason to give up, on the slowest of test machines either.
+    // None of these quirks may cause a failure, even on the slowest test machine.
     const on = await bench(context, { transport }, { timeout: '5s' })
     on.strip.set(faults)
     expect(summaryOf(await turnOff(on, '2'))).toBe('off')
@@ -341,7 +343,7 @@ describe.concurrent('sessions and credentials', () => {
     '%s: wrong credentials are reported as such, and nothing is switched',
     async (transport, context) => {
       const on = await bench(context, { transport, credentials: { username: 'someone@example.com', password: 'else' } })
-      // The time of an OFF is over before so many handshakes have failed that the credentials are surely wrong.
+      // An OFF times out before enough handshakes have failed to be sure that the credentials are wrong.
       expect(summaryOf(await on.device.turnOff('0', never()))).toBe('timeout')
       expect(summaryOf(await on.device.turnOn('0', never()))).toBe('credentials-refused')
       expect(relays(on)).toEqual([true, true, true, true])

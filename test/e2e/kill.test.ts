@@ -8,15 +8,17 @@ import { LabSite } from './site/lab-site.ts'
 import { seededRandom } from './site/seeded-random.ts'
 import { PATIENCE_MS } from './site/until.ts'
 
-/** `KILLS=100` for more; `KILL_SEED` to have the same moments again. */
+/** Set `KILLS=100` for more kills, or `KILL_SEED` to repeat the same moments. */
 const KILLS = Number(process.env.KILLS ?? 15)
 const SEED = Number(process.env.KILL_SEED ?? 20_251)
 const LANES = 8
-/** From the hang to well after the outlet is on: every step of an undisturbed cycle lies within. */
+/** The time from the hang until well after the outlet is on, which covers every step of an undisturbed cycle. */
 const OUTAGE_MS = 6_500
 const VICTIMS = ['pve1', 'pve2', 'pve3']
 
-/** One kill in each of as many parts of the outage, so that no step of it is left out; in random order. */
+/**
+ * Returns one moment from each of `count` equal parts of the outage, in random order, so that every step is covered.
+ */
 function killMoments(count: number): number[] {
   const random = seededRandom(SEED)
   const moments = Array.from({ length: count }, (_, part) => ((part + random()) / count) * OUTAGE_MS)
@@ -30,7 +32,7 @@ async function stateOf(daemon: DaemonProcess): Promise<State> {
   return (JSON.parse((await daemon.ask('GET', '/api/v1/export')).text) as { state: State }).state
 }
 
-/** Everything on and up, and nothing left of the outage but its count. */
+/** Waits until everything is on and up, and only the count of the outage remains. */
 async function settles(site: LabSite, daemon: DaemonProcess, what: string): Promise<void> {
   const { lab } = site
   await daemon.sees(
@@ -55,7 +57,7 @@ async function settles(site: LabSite, daemon: DaemonProcess, what: string): Prom
   expect(site.marks(), what).toEqual([])
 }
 
-/** One outage after the other on one lab; in each, the daemon is killed once or twice and started again at once. */
+/** Runs successive outages on one lab. In each, the daemon is killed once or twice and restarted immediately. */
 async function lane(number: number, moments: readonly number[]): Promise<void> {
   const random = seededRandom(SEED + 1 + number)
   const site = await LabSite.open()
@@ -83,7 +85,7 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
       const { intents: operations, commands, hosts } = await stateOf(daemon)
       expect({ intents: operations, commands }, what).toEqual({ intents: {}, commands: {} })
       const everCut = site.lab.state().cuts.filter((cut) => cut.host === host).length
-      // A cycle that was counted and then given up before its OFF spends budget; none is ever forgotten.
+      // A cycle that is abandoned before its OFF still spends budget, and no cycle is ever forgotten.
       expect(hosts[host]?.outage?.cycles, what).toBeGreaterThanOrEqual(everCut)
     }
     const codes = await daemon.codes()
@@ -97,7 +99,7 @@ async function lane(number: number, moments: readonly number[]): Promise<void> {
   }
 }
 
-/** Killed at a random moment of an outage, and what it had written is gone or damaged when it starts again. */
+/** Kills the daemon at a random moment of an outage, and deletes or damages its state before the restart. */
 async function loses(moment: number, damage: (site: LabSite) => void, check?: (site: LabSite) => void): Promise<void> {
   const site = await LabSite.open()
   try {
@@ -143,7 +145,7 @@ describe.concurrent('kill -9', () => {
       const moments = killMoments(KILLS)
       const share = Math.ceil(KILLS / LANES)
       const lanes = Array.from({ length: LANES }, (_, index) => moments.slice(index * share, (index + 1) * share))
-      // Each to its end: a lane that is left alone would leave its daemon behind.
+      // Wait for every lane, because an abandoned lane would leave its daemon running.
       const ends = await Promise.allSettled(lanes.map((own, index) => lane(index, own)))
       const failures = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []))
       if (failures.length > 0) throw failures.length === 1 ? failures[0] : new AggregateError(failures)

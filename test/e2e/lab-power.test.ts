@@ -16,7 +16,7 @@ afterEach(async () => {
   for (const one of cleanup.splice(0).reverse()) await one()
 })
 
-/** The real client at the lab's API, and what acts through it. */
+/** Connects the real client, and the components that act through it, to the lab's API. */
 async function site(over: Partial<ClusterSpec> = {}) {
   const spec = homeLabWithCluster()
   const clusters = [{ ...spec.clusters![0]!, ...over }]

@@ -21,8 +21,8 @@ const NETWORK = await claimNetwork()
 const PATIENT = { timeout: 100_000 }
 
 /**
- * The engine and the real client at the lab's API. Time passes only in short sleeps, so the load of the machine decides
- * nothing. No node reboots: a call that is not answered would never time out.
+ * Connects the engine and the real client to the lab's API. Time passes only in short sleeps, so the load of the
+ * machine does not matter. No node reboots, because an unanswered call would never time out.
  */
 async function open(options: SiteOptions, privileges: readonly string[] = ALL_PRIVILEGES) {
   const { world: spec, policy } = updateSite(options)

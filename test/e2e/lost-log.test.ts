@@ -3,7 +3,7 @@ import { openSite } from './site/lab-site.ts'
 
 test('the daemon and a running power cycle continue when the reader of the log exits', async (context) => {
   const site = await openSite(context)
-  // The reader takes one line and ends; what is written after it meets a broken pipe.
+  // The reader exits after one line, so later writes hit a broken pipe.
   const daemon = await site.startWatching({ wrapper: ['bash', '-c', 'exec "$@" > >(head -n 1 >/dev/null)', '_'] })
   await site.lab.act({ kind: 'hang', host: 'pve2' })
   await daemon.reports('cycle-done')

@@ -81,10 +81,10 @@ async function watch(context: TestContext, mode: 'act' | 'dry-run') {
 }
 
 test('after a boot, only the stopped guests that failed to start are started, and none in dry-run', async (context) => {
-  // The dry run begins first, so it has had its chance by the time the other one is done.
+  // The dry run begins first, so it has had time to act when the other run is done.
   const dry = await watch(context, 'dry-run')
   const { node, server } = await watch(context, 'act')
-  // In start order: the restored one would have had its turn before the last.
+  // Guests start in order, so the restored one would have been started before the last one.
   await expect.poll(() => node.started, { interval: 100 }).toContain('104')
   expect(node.started).toEqual(['101', '104'])
   expect(server.violations).toEqual([])

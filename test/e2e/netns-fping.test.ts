@@ -7,8 +7,8 @@ import type { ProbeAnswer } from '../../src/ports/probe.ts'
 import { missingPeers, peer } from '../peers/find-peer.ts'
 
 /**
- * Hosts as network namespaces on a bridge inside a namespace of the watchdog's: a real fping, real silence, and
- * nothing of it on the machine's own network.
+ * The hosts are network namespaces on a bridge inside the watchdog's namespace. This tests a real fping against really
+ * unresponsive hosts without touching the machine's own network.
  */
 const PREFIX = `pwd${process.pid}`
 const WATCHDOG = `${PREFIX}w`
@@ -92,7 +92,7 @@ function remove(): void {
     try {
       ip('netns', 'del', name)
     } catch {
-      // Not made: the set-up failed before it.
+      // The namespace was never created, because the setup failed earlier.
     }
   }
 }

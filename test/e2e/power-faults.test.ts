@@ -26,7 +26,10 @@ async function rests(site: LabSite, daemon: DaemonProcess): Promise<void> {
   expect(site.marks()).toEqual([])
 }
 
-/** Of pve1 once it is down. On a busy machine the lab may answer late, and any host be refused as wedged before that. */
+/**
+ * Waits for a guard to refuse pve1 once it is down. On a busy machine the lab may respond late, so any host may be
+ * refused as wedged before that.
+ */
 async function refusedBecause(daemon: DaemonProcess, guard: string): Promise<void> {
   await daemon.reports(
     'refused',
@@ -37,7 +40,7 @@ async function refusedBecause(daemon: DaemonProcess, guard: string): Promise<voi
 describe.concurrent('a strip that cannot be used', () => {
   test('wrong strip credentials are reported immediately, and nothing is switched until they are corrected', async (context) => {
     const site = await openSite(context)
-    // Enough for the pauses between handshakes, since a strip that throttles them looks the same.
+    // This leaves time for the pauses between handshakes, because a strip that throttles them looks the same.
     site.configure((configuration) => ({
       ...configuration,
       powerDevices: configuration.powerDevices.map((device) => ({ ...device, timeout: '2s' })),
@@ -151,7 +154,7 @@ describe.concurrent('a strip that cannot be used', () => {
   })
 })
 
-/** In paced time: what takes a quarter of an hour takes seconds. */
+/** Time is accelerated, so that a quarter of an hour takes seconds. */
 const PACE = 40
 
 async function inPacedTime(context: Parameters<typeof openSite>[0], timers: boolean) {
@@ -200,7 +203,7 @@ describe.concurrent('a strip that vanishes between OFF and ON', () => {
     const { site, daemon } = await inPacedTime(context, true)
     expect(await site.lab.until(({ strips }) => strips[0]?.outlets[1]?.on === true, PATIENCE_MS)).toBe(true)
     await site.lab.act({ kind: 'strip-online', strip: 'strip' })
-    // A test machine that stands still for a second meanwhile finds the host up before its outlet.
+    // If the test machine stalls for a second, the daemon sees the host up before it sees the outlet on.
     await daemon.reports(['cycle-done', 'cycle-cut-short'])
     await daemon.seesAllUp()
     expect(site.lab.state().switchings.map(({ on, by }) => [on, by])).toEqual([

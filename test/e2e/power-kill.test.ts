@@ -4,9 +4,9 @@ import { homeLabWithUps } from '../../src/lab/world/index.ts'
 import { openSite } from './site/lab-site.ts'
 import { configurePower, NODES } from './site/power-site.ts'
 
-/** Lab seconds in a real one. */
+/** The number of lab seconds per real second. */
 const PACE = 20
-/** The moments after which the process is killed: on the way down, and on the way back. */
+/** The events after which the process is killed, during the shutdown and during the restart. */
 const DOWN = [
   'power-outage-begun',
   'power-stage-begun',
@@ -19,7 +19,8 @@ const BACK = ['power-mains-back', 'power-returning', 'power-node-starting', 'out
 
 test('a watchdog that is killed at every step of a power failure still shuts everything down and restarts it', async (context) => {
   const spec = homeLabWithUps()
-  // HA takes ten minutes to let go: a usual battery would be low by then, and every node would go.
+  // HA takes ten minutes to release its watchdogs. A normal battery would be low by then, and every node would shut
+  // down.
   const upses = spec.upses?.map((ups) => ({ ...ups, capacityWattHours: 20 * ups.capacityWattHours }))
   const site = await openSite(context, { spec: { ...spec, upses }, timeScale: PACE })
   const { upsd } = site.lab.state()
@@ -51,7 +52,7 @@ test('a watchdog that is killed at every step of a power failure still shuts eve
   expect(hosts.filter(({ name }) => NODES.includes(name)).map(({ state }) => state)).toEqual(NODES.map(() => 'up'))
   expect(strips[0]?.outlets.every(({ on }) => on)).toBe(true)
   expect(clusters[0]?.armed).not.toBe('disarmed')
-  // Nothing was cut but what was down already, and that once.
+  // Only hosts that were already down were cut, each of them once.
   expect(cuts.map(({ host, hostWas }) => `${host} ${hostWas}`).sort()).toEqual(['pve3 standby', 'pve4 standby'])
   await expect.poll(() => site.marks()).toEqual([])
   expect(violations).toEqual([])

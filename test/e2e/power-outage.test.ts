@@ -7,7 +7,7 @@ import { configurePower } from './site/power-site.ts'
 const reason = upsdMissing()
 if (reason !== undefined) console.warn(`skipped: a power failure with a real upsd: ${reason}`)
 
-/** Lab seconds in a real one. */
+/** The number of lab seconds per real second. */
 const PACE = 20
 
 async function begin(context: TestContext) {
@@ -30,7 +30,7 @@ describe.skipIf(reason)('a power failure', () => {
     await upsd.set('ups.status=OL CHRG')
     await daemon.reports('power-returning')
     for (const host of ['pve3', 'pve4']) await daemon.reports('power-node-back', (event) => event.host === host)
-    // Its guests have three minutes to start by themselves before the report: that long is not waited for here.
+    // The final report waits three minutes for the guests to start by themselves, so the test does not wait for it.
     await daemon.reports('power-ha-armed')
   })
 })

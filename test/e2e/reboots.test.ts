@@ -13,7 +13,7 @@ import { watchCluster } from '../../src/proxmox/watch.ts'
 import { MemoryTails } from '../../src/store/tails/memory-tails.ts'
 import { paceFor } from './site/slowness.ts'
 
-/** A journal that was not read for a minute of the lab is no news any more: this leaves a busy machine 3 s. */
+/** A journal counts as stale after one lab minute without a read. This pace leaves a busy machine 3 s for that. */
 const PACE = 20
 const NODES = ['pve1', 'pve2', 'pve3', 'pve4']
 const cleanup: (() => unknown)[] = []
@@ -21,7 +21,7 @@ afterEach(async () => {
   for (const one of cleanup.splice(0).reverse()) await one()
 })
 
-/** The lab's Proxmox API over TLS, its real client, and whoever explains reboots. */
+/** Starts the lab's Proxmox API over TLS, the real client, and the service that explains reboots. */
 async function start() {
   const pace = await paceFor(PACE)
   const lab = await startLab({
@@ -66,7 +66,7 @@ async function start() {
   })
   reboots.start()
   cleanup.push(() => reboots.stop())
-  // What the first read of a journal brings is history.
+  // The first read of a journal returns only history.
   await expect.poll(() => followed.size).toBe(NODES.length)
   return { lab, watch, reboots, rebooted, said, events, clock }
 }
@@ -84,7 +84,7 @@ describe('a node of the lab', () => {
       severity: 'info',
       verdict: { cause: 'clean-reboot', confidence: 'certain' },
     })
-    // The lab's API is gone with the first moment of a stop: its peers heard it leave.
+    // The lab's API stops as soon as a shutdown begins, so only the node's peers see it leave.
     expect(said).toContain('pve2 shut-down')
     expect(await reboots.reboots('pve2', -1)).toMatchObject({ ok: true, reboots: [{ boot: -1 }] })
   })

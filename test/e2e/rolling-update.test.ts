@@ -12,9 +12,9 @@ import { labCluster } from './site/power-site.ts'
 
 if (cannotBootProxmox) console.warn(`skipped: a rolling update of real Debians: ${cannotBootProxmox}`)
 
-/** Lab seconds in a real one. */
+/** The number of lab seconds per real second. */
 const PACE = 20
-/** Below the range of ports that the kernel hands out; the addresses are this lab's own. */
+/** This port is below the kernel's ephemeral range, and the addresses belong to this lab alone. */
 const SSH_PORT = 20_022
 const SLOWLY = { interval: 1000, timeout: 600_000 }
 
@@ -50,7 +50,9 @@ async function openNodes(context: TestContext, names: readonly string[], rebootD
   return { site, hosts }
 }
 
-/** Runs an update as far as it goes, and kills the watchdog while dpkg works on pve1. Answers what each host went through. */
+/**
+ * Runs an update as far as it gets, and kills the watchdog while dpkg runs on pve1. Returns the history of each host.
+ */
 async function update(context: TestContext, names: readonly string[], rebootDeadline: string) {
   const { site, hosts } = await openNodes(context, names, rebootDeadline)
   const pve1 = hosts[0] as DebianHost

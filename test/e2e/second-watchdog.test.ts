@@ -14,7 +14,7 @@ test('two watchdogs that run by mistake with separate state cut a dead host only
   }
   mkdirSync(place.stateDirectory)
   const usual = site.configuration()
-  // An OFF leaves within five seconds of the last look, which is less than any hold of real machines.
+  // An OFF is sent within five seconds of the last check, which is shorter than any realistic off hold.
   const configuration = { ...usual, recovery: { ...usual.recovery, offHold: '8s' } }
   const http = { listen: place.address, port: 8000 }
   site.configure(() => configuration)

@@ -11,7 +11,7 @@ const PATHS = ['/metrics', '/healthz', '/readyz', '/api/v1/status', '/api/v1/eve
 
 const hash = (name: string, text: string | Buffer) => createHash(name).update(text).digest()
 
-/** The password as it is, as it might be encoded, and what the strip would take in its place. */
+/** The plain password, its likely encodings, and the values that the strip would accept in its place. */
 const LEAKS = [
   PASSWORD,
   encodeURIComponent(PASSWORD),
@@ -29,7 +29,7 @@ function filesIn(folder: string): string[] {
     .filter((name) => statSync(name).isFile())
 }
 
-/** Everything that anybody can get to see of the daemon now. */
+/** Collects everything that the daemon currently exposes. */
 async function everythingOf(site: LabSite, daemon: DaemonProcess): Promise<[string, string][]> {
   const seen: [string, string][] = []
   for (const path of [...PATHS, ...['pve1', 'pve2', 'nobody'].map((host) => `/api/v1/hosts/${host}`)]) {

@@ -4,9 +4,9 @@ import type { DaemonProcess } from './site/daemon-process.ts'
 import { type Configuration, type LabSite, openSite } from './site/lab-site.ts'
 import { until } from './site/until.ts'
 
-/** Long enough for what is done meanwhile. */
+/** The hold must outlast what the test does during it. */
 const HOLD = '4s'
-/** A file is reloaded in a process of its own, which has to come up first. */
+/** A reload reads the file in a separate process, which has to start first. */
 const HOLD_OVER_RELOAD = '15s'
 
 async function cutsPower(context: Parameters<typeof openSite>[0], timers: boolean, hold = HOLD) {

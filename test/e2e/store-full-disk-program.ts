@@ -5,7 +5,7 @@ import { acquireLock } from '../../src/store/lock.ts'
 import { openStore } from '../../src/store/open.ts'
 import { atOf, breadcrumb, openOrFail, putHost, sampleEvent } from '../../src/store/samples.ts'
 
-/** Runs in a mount namespace of its own, on a small disk that it fills; prints what the store answered. */
+/** Runs in its own mount namespace and fills a small disk. Prints the results of the store's operations. */
 const disk = process.argv[2] as string
 const directory = join(disk, 'state')
 const ballast = join(disk, 'ballast')
@@ -16,7 +16,7 @@ function fill(): void {
     try {
       for (;;) writeSync(fd, Buffer.alloc(size))
     } catch {
-      // Not one byte of this size is left.
+      // The disk has no room for another write of this size.
     }
   }
   closeSync(fd)

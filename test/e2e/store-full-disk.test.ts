@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { breadcrumb, hostRecord } from '../../src/store/samples.ts'
 
-/** A disk of 1 MiB in a mount namespace of its own: it is gone with the process. */
+/** Runs a command with a 1 MiB disk in a private mount namespace, which disappears with the process. */
 function onSmallDisk(command: string): ReturnType<typeof spawnSync> {
   const mountPoint = mkdtempSync(join(tmpdir(), 'store-disk-'))
   const script = `mount -t tmpfs -o size=1m none "$0" && exec ${command}`

@@ -15,8 +15,8 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
 /**
- * Runs the writer until it has acknowledged `count` commits, or for `delayMs` (which may end in its start, even in the
- * making of the first state), and kills it there; answers the last acknowledged.
+ * Runs the writer until it has acknowledged `count` commits, or for `delayMs`, and then kills it. The delay may end
+ * during startup, even while the first state is being created. Returns the last acknowledged commit.
  */
 async function killed(first: number, count: number, delayMs?: number): Promise<number> {
   const writer = spawn(process.execPath, [join(import.meta.dirname, 'store-writer.ts'), directory, `${first}`])
@@ -44,7 +44,7 @@ test('after a SIGKILL at any moment, every acknowledged commit is intact and no 
     const store = openOrFail(directory)
     const { meta, hosts } = store.load()
     const last = meta.meta?.epoch ?? 0
-    // The one commit that may have been made without the time to say so.
+    // One commit may have completed just before the writer could acknowledge it.
     expect([acknowledged, acknowledged + 1]).toContain(last)
     for (let number = last; number > Math.max(0, last - 4); number -= 1) {
       expect(hosts[`h${number % 7}`]?.host).toBe(`${number}`)

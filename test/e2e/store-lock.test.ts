@@ -23,7 +23,9 @@ afterEach(async () => {
 
 type Answer = { readonly ok: boolean; readonly code?: string; readonly sentence?: string; readonly pid?: number }
 
-/** Another process that tries for the lock, says what it got, and keeps it until its standard input ends. */
+/**
+ * Starts a process that tries to take the lock, prints the result, and holds the lock until its standard input ends.
+ */
 async function instance(): Promise<{ child: ChildProcessByStdio<Writable, Readable, null>; answer: Answer }> {
   const script = `
     import { acquireLock } from '${join(import.meta.dirname, '../../src/store/lock.ts')}'

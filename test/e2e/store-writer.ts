@@ -6,8 +6,8 @@ import { openStore } from '../../src/store/open.ts'
 import { breadcrumb, sampleEvent } from '../../src/store/samples.ts'
 
 /**
- * Commits as fast as it can, and says the number of each commit once it was acknowledged, until it is killed.
- * Commit n writes host `h<n mod 7>` with n cycles, removes another, and records an event `n`; a breadcrumb goes before it.
+ * Commits as fast as it can until it is killed, and prints the number of each commit once it is acknowledged. Commit n
+ * writes host `h<n mod 7>`, removes another host, and records an event `n`. A breadcrumb is written before each commit.
  */
 const [directory = '', first = '1'] = process.argv.slice(2)
 const now = () => ({ wallMs: Date.now(), bootId: 'boot', monoMs: performance.now() })

@@ -18,7 +18,9 @@ async function watching({ onTestFinished }: TestContext): Promise<object> {
   return { rounds: { interval: '1s' }, hosts: [{ name: 'nas', address: '127.0.0.1', probes }] }
 }
 
-/** docs/limits.md: whatever comes, the rounds go on and the next alert reaches a person, in little memory. */
+/**
+ * docs/limits.md promises that under any input the rounds continue and the next alert is delivered, with little memory.
+ */
 test('a watchdog with a small heap survives every kind of oversized input and keeps monitoring', async (context) => {
   const site = await openAlertSite(context, {
     ...(await watching(context)),

@@ -23,7 +23,7 @@ test('with 500 guests a poll queries 8 agents on each node, and a hung VM does n
   await site.hang()
   await site.pass(3)
   expect(site.counts().recovery).toBe(1)
-  // One more for the last look.
+  // The final check adds one more ping.
   expect(ping).toHaveBeenCalledTimes(8 * 16 + 1)
 })
 

@@ -10,7 +10,7 @@ import { calm } from '../faces/situation.ts'
 import { type GuestSite, openGuestSite, RECOVERY, type SiteSpec, WEB } from './site.ts'
 
 const DB = 'qemu/101'
-/** Minutes within which a hung VM is reset if nothing speaks against it. */
+/** The minutes within which a hung VM is reset if nothing prevents it. */
 const ENOUGH = 3
 
 type Happening = (site: GuestSite) => unknown
@@ -160,7 +160,7 @@ test.for<[string, Happening]>([
 
 type Look = Extract<Awaited<ReturnType<GuestSite['parts']['watch']['lookAtGuest']>>, { ok: true }>['value']
 
-/** Lets a VM hang until its last look, and calls `happen` while that look waits for its reply. */
+/** Lets a VM hang until its final check, and calls `happen` while that check waits for its reply. */
 async function lastLook(happen: (site: GuestSite, look: Look) => unknown, spec?: SiteSpec) {
   const site = await hung(spec)
   const { watch } = site.parts
@@ -226,7 +226,7 @@ test.for<[string, Happening]>([
   const site = await hung()
   const { watch } = site.parts
   const refresh = watch.refresh.bind(watch)
-  // Only the last look asks for the HA state.
+  // Only the final check requests the HA state.
   vi.spyOn(watch, 'refresh').mockImplementation(async (sections) => {
     if (sections.includes('ha')) await happen(site)
     return refresh(sections)

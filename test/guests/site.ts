@@ -33,21 +33,23 @@ export const RECOVERY: GuestRecoveryPolicy = {
 }
 
 export type SiteSpec = {
-  /** In addition to an agent. */
+  /** Settings of the VM `web`, which has an agent by default. */
   readonly web?: Partial<GuestSpec>
   readonly others?: readonly GuestSpec[]
   readonly nodes?: readonly string[]
   readonly version?: ProxmoxVersion
   readonly privileges?: readonly string[]
   readonly recovery?: GuestRecoveryPolicy
-  /** The nodes have the package. */
+  /** Whether the node package is installed, so that qmeventd logs events. */
   readonly qmeventd?: boolean
   readonly parts?: Partial<GuestParts>
 }
 
 export type GuestSite = Awaited<ReturnType<typeof openGuestSite>>
 
-/** The guest monitor and the real API client on the lab's Proxmox. Time passes only when the test says so. */
+/**
+ * Runs the guest monitor and the real API client against the lab's Proxmox. Time passes only when the test advances it.
+ */
 export async function openGuestSite(spec: SiteSpec = {}) {
   const core = new Rig()
   const { lab, watch } = await startCluster(spec, core)
@@ -109,7 +111,7 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     hang: (id = WEB) => lab.act({ kind: 'guest-hang', guest: id }),
     tracks: () => monitor.tracks,
     counts: () => monitor.tracks.of(WEB).record.counts,
-    /** The sentences of the events with that code. */
+    /** Returns the messages of the events with this code. */
     said: (code: string) =>
       inputs.flatMap((each) => (each.kind === 'noted' && each.code === code ? [each.sentence] : [])),
     isHungAlertFiring: () => core.state.alerts[`ProxmoxGuestHung/main/${WEB}`]?.state === 'firing',
@@ -122,12 +124,12 @@ export async function openGuestSite(spec: SiteSpec = {}) {
     restartWatchdog() {
       monitor = new GuestMonitor(parts)
     },
-    /** Two polls a minute. */
+    /** Advances time, polling twice a minute. */
     async pass(minutes: number, beforeEach?: () => unknown) {
       for (let poll = 0; poll < 2 * minutes; poll += 1) {
         await advance(INTERVAL_MS)
         await beforeEach?.()
-        // As seldom as the views stay fresh.
+        // Refresh the views just often enough to keep them fresh.
         if (poll % 3 === 0) await watch.refresh(['status', 'resources', 'tasks', 'storage'])
         await monitor.poll()
       }
@@ -156,7 +158,7 @@ async function startCluster(spec: SiteSpec, core: Rig) {
     realMs: () => core.now.monoMs,
     proxmox: { wallStartMs: () => core.now.wallMs, tokens: { [id]: { secret, grants: { '/': privileges } } } },
   })
-  // The watch neither polls nor times out by itself.
+  // With this clock the watch neither polls nor times out by itself.
   const clock: Clock = {
     pace: 1,
     now: () => core.now,

@@ -11,7 +11,7 @@ type Answer = readonly [status: number, headers?: OutgoingHttpHeaders, body?: st
 
 export const digestOf = (content: string) => `sha256:${createHash('sha256').update(content).digest('hex')}`
 
-/** A folder with these files, until the test ends. */
+/** Creates a folder with these files, which is removed when the test ends. */
 export function folderWith(files: Readonly<Record<string, string | Buffer>>): string {
   const folder = mkdtempSync(join(tmpdir(), 'watchdog-files-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
@@ -22,18 +22,21 @@ export function folderWith(files: Readonly<Record<string, string | Buffer>>): st
   return folder
 }
 
-/** A registry like the hosted ones: a token for each repository, 401 for an unknown one, and tags in pages of two. */
+/**
+ * A registry that behaves like the hosted ones. It needs a token per repository, responds with 401 for an unknown
+ * repository, and lists tags in pages of two.
+ */
 export class StrictRegistry {
   /** Manifests by `REPOSITORY:TAG`. */
   readonly tags: Map<string, string>
   readonly requests: string[] = []
   address = ''
-  /** `USER:PASSWORD` that tokens need. */
+  /** The `USER:PASSWORD` that is required to get a token. */
   login: string | undefined
   namesDigests = true
-  /** Raising it lets all tokens expire. */
+  /** Incrementing this makes all tokens expire. */
   epoch = 0
-  /** Answers in its place where it returns something. */
+  /** If this function returns a response, the registry sends it instead of the normal one. */
   fault: (request: IncomingMessage) => Answer | undefined | false = () => undefined
 
   constructor(tags: readonly string[]) {
@@ -53,7 +56,7 @@ export class StrictRegistry {
     return registry
   }
 
-  /** A Dockerfile that uses these of its images. */
+  /** Returns a Dockerfile that uses these images from the registry. */
   dockerfile(...images: readonly string[]): string {
     return images.map((image) => `FROM ${this.address}/${image}\n`).join('')
   }

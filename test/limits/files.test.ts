@@ -84,7 +84,7 @@ test('a reload that is still reading after 5 min is refused', async () => {
 
 test('a reload reads with a heap of 1 GiB, and is refused if that process dies', async () => {
   const noted = join(directory, 'heap')
-  // Filling that heap would take a gigabyte from the tests beside this one.
+  // Really filling that heap would take a gigabyte away from concurrent tests.
   const NODE_OPTIONS = preload(`
     import { writeFileSync } from 'node:fs'
     import { getHeapStatistics } from 'node:v8'
@@ -92,7 +92,7 @@ test('a reload reads with a heap of 1 GiB, and is refused if that process dies',
     process.kill(process.pid, 'SIGKILL')`)
   const sentence = expect.stringContaining('more than 1024 MiB of memory')
   expect(await readApart(file, { NODE_OPTIONS }, never)).toEqual({ ok: false, sentence })
-  // With the room for young objects.
+  // The limit includes the space for young objects.
   expect(Number(readFileSync(noted, 'utf8')) / MEBIBYTE).toBe(1_024 + 96)
 })
 

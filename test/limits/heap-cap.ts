@@ -1,10 +1,12 @@
-/** Of a process that runs tests of limits. It holds the test runner and the oversized input, too. */
+/**
+ * The heap limit of a process that runs tests of limits. The heap also holds the test runner and the oversized input.
+ */
 export const TEST_HEAP_MIB = 256
-/** Of the real program, where such a test starts it. */
+/** The heap limit of the real program when such a test starts it. */
 export const PROGRAM_HEAP_MIB = 64
 
 const SEMI_SPACE_MIB = 8
-/** V8 adds this to a cap, for young objects. */
+/** V8 adds this much to a heap limit for young objects. */
 export const YOUNG_MIB = 3 * SEMI_SPACE_MIB
 
 export function capFlags(heapMib: number): string[] {

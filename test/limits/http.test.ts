@@ -26,7 +26,10 @@ const get = (path: string) => call(served.socketPath, 'GET', `/api/v1/${path}`)
 const post = (hook: string, body: string) =>
   fetch(`${served.url}/hooks/${hook}`, { method: 'POST', body, headers: { authorization } })
 
-/** Node times connections on a clock that cannot be faked: a test checks the server's timeouts, then shortens them. */
+/**
+ * Node times connections on a clock that cannot be faked, so a test checks the server's timeouts and then shortens
+ * them.
+ */
 async function serverOfPort(): Promise<Server> {
   const { promise, resolve } = Promise.withResolvers<unknown>()
   subscribe('http.server.request.start', resolve)
@@ -35,7 +38,7 @@ async function serverOfPort(): Promise<Server> {
   return ((await promise) as { server: Server }).server
 }
 
-/** All that the server says to `text` until it closes the connection. */
+/** Sends `text` and returns everything that the server sends until it closes the connection. */
 async function untilClosed(text: string): Promise<string> {
   const connection = new RawConnection(served.url)
   connection.send(text)

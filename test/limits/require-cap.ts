@@ -1,4 +1,4 @@
-// Runs before each file with a test of a limit: without the cap it would pass, and prove less.
+// Runs before each file that tests a limit, because without the heap cap such a test would pass and prove less.
 import { getHeapStatistics } from 'node:v8'
 import { TEST_HEAP_MIB, YOUNG_MIB } from './heap-cap.ts'
 

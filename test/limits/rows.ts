@@ -1,7 +1,7 @@
 type Row = {
-  /** Where the numbers of its limit stand in the code: `FILE CONSTANT` or `FILE CONSTANT.FIELD`. */
+  /** The constants that define the limit, as `FILE CONSTANT` or `FILE CONSTANT.FIELD`. */
   readonly constants?: readonly string[]
-  /** The tests that exceed the limit and check what the row says: `FILE > TITLE`, with the title as it is written there. */
+  /** The tests that exceed the limit and check the documented behaviour, as `FILE > TITLE` with the exact title. */
   readonly tests: readonly string[]
 }
 
@@ -497,7 +497,7 @@ export function fileAndTitle(test: string): { readonly file: string; readonly ti
   return { file, title: title.join(' > ') }
 }
 
-/** The test files that run with a capped heap: all that a row names. */
+/** The test files that run with a capped heap, which are all files that a row names. */
 export const CAPPED = [
   ...new Set(Object.values(ROWS).flatMap(({ tests }) => tests.map((test) => fileAndTitle(test).file))),
 ]

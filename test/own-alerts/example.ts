@@ -3,7 +3,7 @@ import { type ConditionName, OWN_ALERTS } from '../../src/core/alert-catalog/tab
 import { MINUTE } from '../faces/clock.ts'
 import { type Announced, Rig } from './rig.ts'
 
-/** How an alert begins and ends, in one example. */
+/** An example of how an alert begins and ends. */
 export type Example = {
   readonly name: ConditionName
   readonly labels: Readonly<Record<string, string>>
@@ -13,7 +13,7 @@ export type Example = {
   readonly over: string
 }
 
-/** It fires in its time, once, with its labels and words; and it ends so. */
+/** Checks that the alert fires once and on time with the expected labels and text, and that it resolves likewise. */
 export function playExample({ name, labels, begin, why, end, over }: Example): void {
   const rig = new Rig()
   const { severity, forMs, keepFiringMs } = OWN_ALERTS[name]

@@ -13,11 +13,11 @@ import { calm } from '../faces/situation.ts'
 
 const WAKE: Input = { kind: 'wake' }
 
-/** A state that a test changes by hand, and what is announced of each change. */
+/** Holds a state that a test changes directly, and returns the alerts that each change causes. */
 export class Rig {
   state: State
   now: At = NOON
-  /** When it asked to be woken after the last change, in milliseconds. */
+  /** The delay in milliseconds after which the last decision asked to be woken. */
   wakeInMs: number | undefined
 
   constructor(state: State = calm()) {
@@ -29,7 +29,7 @@ export class Rig {
     this.now = { wallMs: wallMs + ms, bootId, monoMs: monoMs + ms }
   }
 
-  /** One decision that changes this and nothing else. */
+  /** Makes one decision that applies only the given change. */
   change(work: (draft: Draft) => void = () => undefined, input: Input = WAKE): Announced {
     const draft = new Draft(this.state, this.now)
     work(draft)
@@ -73,7 +73,7 @@ export class Rig {
     return this.change(undefined, { kind: 'configured', policy: this.state.policy })
   }
 
-  /** A new process; `downMs` later, and in another boot where that is said. */
+  /** Simulates a restart of the process after `downMs`. A different `bootId` simulates a reboot of the machine. */
   restart(downMs = 1_000, bootId = BOOT): Announced {
     const wallMs = this.now.wallMs + downMs
     this.now = { wallMs, bootId, monoMs: bootId === this.now.bootId ? this.now.monoMs + downMs : 60_000 }
@@ -103,7 +103,7 @@ export class Announced {
     this.events = events
   }
 
-  /** `ProxmoxHostDown firing`, in their order. */
+  /** The alerts in order, formatted like `ProxmoxHostDown firing`. */
   get words(): string[] {
     return this.alerts.map(({ labels, status }) => `${labels.alertname} ${status}`)
   }

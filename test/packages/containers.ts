@@ -16,14 +16,12 @@ const pathOf = (tool: Tool): string => {
   return found.path
 }
 
-/**
- * The tools of containers with what they keep in `folder`. What they write elsewhere all the same is removed at the end.
- */
+/** Runs container tools with their data in `folder`. Anything that they still write elsewhere is removed on close. */
 export class Containers {
   readonly folder: string
-  /** The control group of its containers. */
+  /** The control group of the containers. */
   readonly group: string
-  /** Where they write whatever is set, as far as it was not there before. */
+  /** The paths that the tools write to regardless of their settings, unless they existed before. */
   readonly #elsewhere = ['/var/lib/containers', '/run/runc'].filter((path) => !existsSync(path))
   readonly #env: NodeJS.ProcessEnv
 
@@ -52,7 +50,7 @@ export class Containers {
   }
 
   #settings(): string {
-    // More than this machine allows would be asked for otherwise.
+    // The default limits can be higher than this machine allows.
     const limits = '[containers]\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\n'
     return `${limits}[engine]
 cgroup_manager = "cgroupfs"
@@ -66,7 +64,7 @@ runc = ["${pathOf('runc')}"]
 `
   }
 
-  /** Ends every container, and leaves nothing of any behind. */
+  /** Removes every container and everything that it left behind. */
   async close(): Promise<void> {
     await this.try('podman', 'rm', '--all', '--force', '--volumes', '--time=0')
     await this.try('podman', 'rmi', '--all', '--force')
@@ -79,7 +77,7 @@ runc = ["${pathOf('runc')}"]
     for (const path of [...this.#elsewhere, this.folder]) rmSync(path, { recursive: true, force: true })
   }
 
-  /** Runs a tool to its end, whatever that is. */
+  /** Runs a tool and returns its result, even if it fails. */
   async try(tool: Tool, ...args: readonly string[]): Promise<Ended> {
     const options = { env: this.#env, maxBuffer: 1e8, encoding: 'utf8', cwd: this.folder } as const
     try {
@@ -97,7 +95,7 @@ runc = ["${pathOf('runc')}"]
     return out.trim()
   }
 
-  /** Debian's registry on loopback; answers its address and how to end it. */
+  /** Starts Debian's registry on loopback. Returns its address and a function that stops it. */
   async registry(): Promise<{ readonly address: string; stop(): Promise<void> }> {
     const address = `127.0.0.1:${await freePort()}`
     const settings = { version: 0.1, storage: { filesystem: { rootdirectory: join(this.folder, 'registry') } } }

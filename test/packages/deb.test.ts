@@ -23,7 +23,7 @@ powerDevices:
   - { name: strip, driver: kasa, address: ${strip}, username: me@example.com, password: { env: KASA_PASSWORD } }
 hosts: [{ name: pve1, address: ${host}, power: [{ device: strip, outlet: 0 }] }]`
 
-/** A `!` before a command would not end the script. */
+/** A command negated with `!` would not abort the script. */
 const FAILS = 'fails() { if "$@"; then exit 99; fi; }'
 
 describe.skipIf(reason)('the Debian package', () => {

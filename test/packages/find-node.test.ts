@@ -10,7 +10,10 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-/** A program that says who it is, as `node --version` and as the one that runs ours; `code` of -e is its judgement. */
+/**
+ * Writes a fake Node that prints its identity, both for `--version` and when it runs the program. `judges` is its exit
+ * code for -e.
+ */
 function put(path, says, { judges = 0, mode = 0o755 } = {}) {
   const file = join(folder, path)
   mkdirSync(dirname(file), { recursive: true })

@@ -10,7 +10,7 @@ const dashboards = committed.map((path) => [path, JSON.parse(read(path))] as con
 
 /** Panels that every Grafana from 10 on has, without a plugin. */
 const KINDS = ['row', 'stat', 'timeseries', 'state-timeline', 'bargauge', 'table']
-/** Variables that Grafana has by itself. */
+/** Grafana's built-in variables. */
 const BUILT_IN = /^(?:__\w+|\d)$/
 const COLUMNS = 24
 
@@ -100,6 +100,6 @@ test('every dashboard has its own Kubernetes object, small enough for kubectl to
   const { configMapGenerator } = parse(read('deploy/grafana/kustomization.yaml'))
   const files = configMapGenerator.map(({ files: [file] }) => `deploy/grafana/${file.split('=')[1]}`)
   expect(files.sort()).toEqual([...committed].sort())
-  // What is applied is also kept as an annotation, and all annotations of an object have 256 KiB.
+  // kubectl also stores an applied object as an annotation, and an object's annotations are limited to 256 KiB.
   for (const path of committed) expect(JSON.stringify(read(path)).length, path).toBeLessThan(200 * 1024)
 })

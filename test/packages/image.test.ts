@@ -9,7 +9,7 @@ import { Containers } from './containers.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/** A Debian with apt, as the base. */
+/** The base image is a Debian with apt. */
 const debian = peer('systemctl')
 const debianRoot = 'path' in debian ? join(dirname(debian.path), '../root') : ''
 const why =
@@ -24,7 +24,7 @@ const COMMIT = '0123456789ab'
 const DEBIAN_SLIM_MB = 30
 const MAX_MB = 80
 
-/** The package sources of this machine, and what was installed by the lock file already. */
+/** The build borrows this machine's package sources and the packages already installed from the lock file. */
 const LENT = [
   ...['/etc/apt', '/etc/ssl/certs', '/usr/local/share/ca-certificates'].map((path) => [path, path]),
   [join(root, 'node_modules'), '/build/node_modules'],
@@ -37,7 +37,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
   const folder = mkdtempSync(join(tmpdir(), 'watchdog-image-'))
   const containers = why === undefined ? new Containers(folder) : undefined
   const compose = parse(readFileSync(join(root, 'compose.yaml'), 'utf8')).services.watchdog
-  /** As compose.yaml has it, but without any network, and without a file system for what is not the state. */
+  /** These options match compose.yaml, but with no network and no writable file system other than the state. */
   const asComposed = [
     ...compose.cap_drop.map((name) => `--cap-drop=${name}`),
     ...(compose.read_only ? ['--read-only', '--read-only-tmpfs=false'] : []),
@@ -75,7 +75,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
 
   afterAll(() => containers?.close())
 
-  /** Asks in a running container until what it answers is as expected, or it has ended. */
+  /** Repeats a command in a running container until its output is as expected or the container exits. */
   async function answer(container, expected, ...command) {
     for (;;) {
       const { code, out, err } = await containers.try('podman', 'exec', container, ...command)
@@ -104,7 +104,7 @@ describe.skipIf(why !== undefined)(`the image${why === undefined ? '' : `: ${why
   })
 
   test.each([
-    // Docker gives a user the right only by the file of a program, podman in any case.
+    // Docker grants a non-root user the capability only through the program's file, whereas podman always does.
     [
       'with NET_RAW alone',
       compose.cap_add.map((name) => `--cap-add=${name}`),

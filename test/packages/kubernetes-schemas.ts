@@ -15,8 +15,8 @@ const moduleOf = (apiVersion: string) =>
   `${OF_OPERATORS[apiVersion.split('/')[0] as string] ?? 'kubernetes-models'}/${apiVersion}`
 
 /**
- * What the API server would refuse: values by the schemas, and fields that these do not know. The schemas themselves let
- * unknown fields pass, so the objects are also written as literals of their types, in which the compiler finds them.
+ * Returns the problems that the API server would reject: invalid values and unknown fields. The schemas accept unknown
+ * fields, so the objects are also compiled as typed literals, which makes the compiler report those fields.
  */
 export async function complaints(objects: readonly KubernetesObject[]): Promise<string[]> {
   const found: string[] = []
@@ -36,7 +36,7 @@ function unknownFields(objects: readonly KubernetesObject[]): string[] {
     const type = `import('${moduleOf(object.apiVersion)}').I${object.kind}`
     return `export const object${index}: ${type} = ${JSON.stringify(object, null, 1)}`
   })
-  // Within the project, so that the compiler finds the packages.
+  // The folder must be inside the project, so that the compiler finds the packages.
   mkdirSync(join(root, '.cache'), { recursive: true })
   const folder = mkdtempSync(join(root, '.cache/kubernetes-'))
   try {

@@ -18,7 +18,7 @@ afterAll(() => rmSync(home, { recursive: true, force: true }))
 const manifests = join(home, 'proxmox-watchdog/deploy/kubernetes')
 cpSync(join(root, 'deploy/kubernetes'), manifests, { recursive: true })
 
-/** The folders that the page has its reader make: blocks that begin with the path of their file. */
+/** The page tells its reader to create folders. Their files are the code blocks that begin with a path. */
 const page = readFileSync(join(root, 'docs/kubernetes.md'), 'utf8')
 for (const [, path, text] of page.matchAll(/```\w+\n# (\w+\/[\w.]+)\n(.*?)```/gs)) {
   mkdirSync(join(home, path, '..'), { recursive: true })

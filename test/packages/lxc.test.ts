@@ -16,7 +16,7 @@ const has = (program) => spawnSync(program, ['--version']).error === undefined
 const why = has('dpkg-deb') && has('script') ? '' : ': dpkg-deb or script of util-linux is missing'
 const arch = spawnSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).stdout?.trim()
 
-/** A package with nothing in it but its name: that the real one installs is tested where it is made. */
+/** Builds an empty package. The installation of the real one is tested in deb.test.ts. */
 function build({ name = 'proxmox-watchdog', version = '0.2.0', made = arch } = {}) {
   const content = join(folder, 'content/DEBIAN')
   mkdirSync(content, { recursive: true })
@@ -39,7 +39,7 @@ function build({ name = 'proxmox-watchdog', version = '0.2.0', made = arch } = {
 }
 const file = why === '' ? build() : ''
 
-/** The node on which the stand-ins of Proxmox's commands play, see lxc/node/proxmox.sh. */
+/** The fake node on which the stand-ins for Proxmox's commands operate. See lxc/node/proxmox.sh. */
 let node = ''
 beforeEach(() => {
   node = mkdtempSync(join(folder, 'node-'))
@@ -82,7 +82,7 @@ function install(args, env = {}, from = script) {
   return { status, out: joined(stdout), err: joined(stderr) }
 }
 
-/** On a terminal of 80 columns: each time it asks (or says `until`), the next of `answers` is typed. */
+/** Runs the installer on an 80-column terminal, and types the next of `answers` whenever its output matches `until`. */
 function converse(args, answers, until = /: $|\[Y\/n\] $/) {
   const command = ['stty cols 80 && exec bash', script, '--package', file, ...args].join(' ')
   const child = spawn('script', ['-qec', command, '/dev/null'], { env: environment({ SHELL: '/bin/sh' }) })

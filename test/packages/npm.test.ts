@@ -10,12 +10,12 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'watchdog-npm-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-/** As a user's shell has it: with the Node of the machine, not the one that runs the tests. */
+/** This PATH imitates a user's shell. It has the machine's Node, not the one that runs the tests. */
 const PATH = (process.env.PATH ?? '')
   .split(delimiter)
   .filter((entry) => entry !== dirname(process.execPath) && !entry.includes('node_modules'))
   .join(delimiter)
-// MODE is vitest's, and would be taken for that of the watchdog.
+// vitest sets MODE, which the watchdog would mistake for its own setting.
 const own = Object.entries(process.env).filter(
   ([name]) => !/^(npm_|NODE_(?!EXTRA_CA_CERTS)|VITEST|_PACOTE|MODE$)/i.test(name),
 )
@@ -30,7 +30,7 @@ async function run(command, args, cwd = folder) {
 let made: Promise<string> | undefined
 const repository = () => (made ??= makeRepository())
 
-/** What git would take of this tree, changed files as they are now, in a repository of its own. */
+/** Creates a separate repository with the current contents of the files that git would track. */
 async function makeRepository() {
   const { stdout } = await run('git', ['ls-files', '-co', '--exclude-standard', '-z'], root)
   const copy = join(folder, 'repository')
@@ -59,7 +59,7 @@ describe.skipIf(why !== '')(`installed by npm${why}`, () => {
   test('the program runs after a global npm install from a clone', async () => {
     const clone = join(folder, 'clone')
     await run('cp', ['-r', await repository(), clone])
-    // What is installed already, so that it need not be fetched again.
+    // Reuse the installed packages, so that they need not be fetched again.
     await run('cp', ['-al', join(root, 'node_modules'), clone])
     const prefix = join(folder, 'linked')
     await run('npm', ['install', '-g', '--prefix', prefix, '.'], clone)

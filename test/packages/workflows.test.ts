@@ -21,7 +21,7 @@ const workflows = readdirSync(join(root, FOLDER)).map((file) => {
 })
 const { scripts } = JSON.parse(read('package.json'))
 const ACTION = '.github/actions/scanned-image/action.yml'
-/** Each with its steps: an action of our own has them, too. */
+/** The workflows and the repository's own actions, each with its steps. */
 const parts = [
   ...workflows.map(([path, text, { jobs }]) => [path, text, stepsOf(jobs)] as const),
   [ACTION, read(ACTION), parse(read(ACTION)).runs.steps] as const,
@@ -105,7 +105,7 @@ describe('.github/dependabot.yml', () => {
   })
 })
 
-/** The part of GitHub's reference of `dependabot.yml` that we use: what is not in it is refused there, too. */
+/** The part of GitHub's `dependabot.yml` reference that the project uses. Like GitHub, it rejects unknown keys. */
 const names = z.array(z.string().min(1)).min(1)
 const dependabot = z.strictObject({
   version: z.literal(2),

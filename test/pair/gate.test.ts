@@ -22,7 +22,7 @@ import { UpdateLoop } from '../../src/engine/updates/update-loop.ts'
 import { type Permit, TERM_OVER } from '../../src/ports/pair.ts'
 import { UpdatingDaemon } from '../faces/updating-daemon.ts'
 
-// Every way to act other than by a power device; those are in test/sim/pair.
+// This file covers every way to act except through a power device, which test/sim/pair covers.
 
 const FOLLOWER = { refusal: () => TERM_OVER.sentence, permit: async () => TERM_OVER }
 const updating = () => new UpdatingDaemon().night.order('run').sim.state

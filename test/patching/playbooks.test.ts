@@ -34,7 +34,7 @@ const app = (version: string, command: string, postinst = '') => ({
   postinst: `systemctl -q enable app; systemctl restart app; ${postinst}`,
 })
 
-// One story: each test goes on where the one before it has left the guests.
+// These tests form one sequence. Each continues with the guests as the previous one left them.
 describe.skipIf(reason)('the playbooks, run by Ansible against Debian guests', { timeout: SLOW_MS }, () => {
   let lab: PatchingSite
   let repository: PackageRepository

@@ -19,7 +19,7 @@ const STORAGES = [
   { name: 'pbs', type: 'pbs', content: 'backup', shared: true },
 ]
 
-/** One Proxmox node of the lab with these guests, a watchdog within this process, and a channel that records. */
+/** Starts one lab node with these guests, a watchdog inside this process, and a channel that records messages. */
 export async function openPatchingSite(guests: readonly Omit<GuestSpec, 'node'>[]) {
   const cluster = {
     name: 'main',
@@ -59,7 +59,7 @@ export async function openPatchingSite(guests: readonly Omit<GuestSpec, 'node'>[
     world,
     daemon: () => running.daemon,
     snapshots: (vmid: number) => world.guests.find((guest) => guest.vmid === vmid)?.snapshots ?? [],
-    /** Such as `vzsnapshot 101`, oldest first. */
+    /** Returns the successful snapshot and rollback tasks, such as `vzsnapshot 101`, oldest first. */
     tasks: () =>
       world.tasks
         .filter(({ type, status }) => /snapshot|rollback/.test(type) && status === 'OK')

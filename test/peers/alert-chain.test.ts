@@ -9,8 +9,8 @@ const missing = missingPeers('prometheus', 'prometheus-alertmanager') ?? alertma
 if (missing !== undefined) console.warn(`skipped: Prometheus and Alertmanager: ${missing}`)
 
 /**
- * The rules as they ship, but for how long they wait before they fire. And they fire on for a while: of what is over
- * before a receiver could be notified, Alertmanager sends nothing.
+ * These are the shipped rules with a shorter wait before firing. They also keep firing for a while, because
+ * Alertmanager sends nothing for an alert that ends before a receiver could be notified.
  */
 const RULES = readFileSync(new URL('../../deploy/prometheus/rules.yml', import.meta.url), 'utf8').replace(
   /^(\s*)for: \d+[smh]$/gm,
@@ -35,10 +35,10 @@ alerting: { alertmanagers: [{ static_configs: [{ targets: ['${new URL(alertmanag
 scrape_configs: [{ job_name: proxmox-watchdog, static_configs: [{ targets: ['${target}'] }] }]
 `
 
-/** One host that is down because nothing listens where it is asked. */
+/** Returns a host that is down because nothing listens on its probed port. */
 const deadHost = (port: number) => ({
   rounds: { interval: '500ms', failureThreshold: 2 },
-  // Only what comes back from Prometheus is looked for here.
+  // Only the alerts that come back from Prometheus matter here.
   alerts: { groupWait: '50ms', drill: { every: '0s' }, disable: ['ProxmoxHostDown', 'WatchdogSelfIsolated'] },
   hosts: [{ name: 'pve1', address: '127.0.0.1', probes: [{ tcp: { port, banner: 'never', timeout: '200ms' } }] }],
 })

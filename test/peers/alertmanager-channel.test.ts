@@ -84,7 +84,7 @@ receivers: [{ name: relay, webhook_configs: [{ url: 'http://127.0.0.1:${port}/ho
     await expect.poll(() => drill()?.labels.alertname).toBe('WatchdogDrill')
   })
 
-  /** What people received of an alert by the real one, and by the lab's. */
+  /** Returns the notifications about an alert from the real Alertmanager and from the lab's. */
   const received = (name: string) => [
     hooks.flatMap(({ alerts }) => alerts.filter(({ labels }) => labels.alertname === name).map(({ status }) => status)),
     manners.notified.flatMap(({ firing, resolved }) =>

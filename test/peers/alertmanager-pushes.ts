@@ -3,7 +3,9 @@ export type Push = { readonly method?: string; readonly path?: string; readonly 
 const STARTS = '2026-03-01T02:10:00.000Z'
 const LABELS = { alertname: 'A' }
 
-/** Calls of Alertmanager's API, and the status that 0.25 answers to each: the same is expected of the lab's. */
+/**
+ * Calls to Alertmanager's API, each with the status that version 0.25 returns. The lab's emulator must return the same.
+ */
 export const PUSHES: readonly (readonly [string, Push, number])[] = [
   ['one alert', { body: [{ labels: LABELS }] }, 200],
   ['all of an alert', { body: [{ labels: LABELS, annotations: { a: '' }, startsAt: STARTS, endsAt: STARTS }] }, 200],
@@ -33,7 +35,7 @@ export const PUSHES: readonly (readonly [string, Push, number])[] = [
   ['whether it is healthy', { method: 'GET', path: '/-/healthy' }, 200],
 ]
 
-/** The status that a server answers. */
+/** Sends the request and returns the status of the response. */
 export async function pushed(url: string, push: Push): Promise<number> {
   const { method = 'POST', path = '/api/v2/alerts', type = 'application/json', body } = push
   const text = method === 'GET' ? {} : { body: body === undefined ? '[{' : JSON.stringify(body) }

@@ -6,7 +6,7 @@ import { type Alertmanager, alertmanagerMissing, startAlertmanager } from './ale
 const reason = alertmanagerMissing()
 if (reason !== undefined) console.warn(`skipped: what Alertmanager makes of redirects: ${reason}`)
 
-/** Each `/STATUS` redirects to `/after/STATUS`; what arrives there is written down. */
+/** Each `/STATUS` redirects to `/after/STATUS`, where the request is recorded. */
 const arrived = new Map<number, string>()
 const server = createServer((incoming, outgoing) => {
   let body = ''
@@ -27,7 +27,7 @@ afterAll(async () => {
 })
 
 describe.skipIf(reason)('a real Alertmanager', () => {
-  // `alertmanager check --probe` judges redirects by this.
+  // `alertmanager check --probe` relies on this behaviour.
   it('Alertmanager repeats its POST after 307 and 308, and sends an empty GET after 301, 302 and 303', {
     timeout: 120_000,
   }, async () => {

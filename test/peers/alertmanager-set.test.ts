@@ -12,7 +12,7 @@ type Hook = {
   readonly alerts: readonly { readonly status: string; readonly labels: Readonly<Record<string, string>> }[]
 }
 
-/** The daemon, two real Alertmanagers that know nothing of each other, and what the people of each receive. */
+/** These tests run the daemon with two real, unclustered Alertmanagers, and check what the receivers of each get. */
 describe.skipIf(reason)('the receivers of two real Alertmanagers', () => {
   let site: AlertSite
   let daemon: DaemonProcess

@@ -6,17 +6,17 @@ import { peer } from './find-peer.ts'
 
 export type Alertmanager = {
   readonly url: string
-  /** What it said on standard error so far. */
+  /** Returns everything written to standard error so far. */
   log(): string
-  /** It ends as by `systemctl stop`, and starts again on the same port when `until` is done, with what it has on disk. */
+  /** Stops the server as `systemctl stop` would, waits for `until`, and restarts it with the same port and data. */
   restart(until: () => Promise<unknown>): Promise<void>
   stop(): Promise<void>
 }
 
-/** Debian's Alertmanager reads its templates from here, whatever is configured. */
+/** Debian's Alertmanager reads its templates from this path, regardless of its configuration. */
 const TEMPLATES = '/usr/share/prometheus/alertmanager/default.tmpl'
 
-/** Why there is no real Alertmanager to start; undefined where there is one. */
+/** Returns the reason why a real Alertmanager cannot be started, or undefined if it can. */
 export function alertmanagerMissing(): string | undefined {
   const found = peer('prometheus-alertmanager')
   if ('missing' in found) return found.missing
@@ -25,7 +25,7 @@ export function alertmanagerMissing(): string | undefined {
   return tried.status === 0 ? undefined : 'its templates cannot be mounted in a namespace here'
 }
 
-/** One that was only unpacked gets its own `/usr/share`, in a mount namespace that is gone with it. */
+/** An Alertmanager that was only unpacked gets its own `/usr/share` in a private mount namespace. */
 function commandLine(program: string): string[] {
   if (existsSync(TEMPLATES)) return [program]
   const share = join(dirname(program), '..', 'root', 'usr', 'share')
@@ -35,8 +35,8 @@ function commandLine(program: string): string[] {
 }
 
 /**
- * Debian's Alertmanager on a free port of loopback, with its own directory, alone: no gossip. Ready when this resolves;
- * throws its last words where it does not start.
+ * Starts Debian's Alertmanager on a free loopback port, with its own directory and without gossip. Resolves when it is
+ * ready, and throws with its log if it fails to start.
  */
 export async function startAlertmanager(config: string): Promise<Alertmanager> {
   const directory = mkdtempSync(join(tmpdir(), 'alertmanager-'))

@@ -10,14 +10,16 @@ export type HostOptions = {
   readonly name: string
   /** The private key that root and `owner` accept; see `makeKey`. */
   readonly keyFile: string
-  /** Where its sshd is reached from here: an address of 127.0.0.0/8, and by default a free port. */
+  /** The address in 127.0.0.0/8 at which the test reaches the host's sshd. The port defaults to a free one. */
   readonly address?: string
   readonly port?: number
-  /** Its only source of packages. */
+  /** The host's only package source. */
   readonly repository?: PackageRepository
-  /** Folders of ours, read-only, by where they are to be seen. */
+  /** Local folders to mount read-only, keyed by their path in the host. */
   readonly folders?: Readonly<Record<string, string>>
-  /** Written before the first boot, by path; executable where they start with `#!`. Use /usr/bin, not /bin. */
+  /**
+   * Files to write before the first boot, by path. Those that start with `#!` are executable. Use /usr/bin, not /bin.
+   */
   readonly files?: Readonly<Record<string, string>>
   readonly onChange?: (state: HostState) => void
 }
@@ -25,7 +27,7 @@ export type HostOptions = {
 export type HostState = 'booting' | 'up' | 'hung' | 'off'
 
 const UNITS = '/etc/systemd/system'
-/** They take time at each boot, or would take apt's lock in the middle of a test. */
+/** These units slow down each boot, or would take apt's lock in the middle of a test. */
 const MASKED = ['ssh.service', 'timers.target', 'getty.target', 'e2scrub_reap.service', 'ifupdown2-pre.service']
 
 const FILES = {
@@ -33,7 +35,7 @@ const FILES = {
   [`${UNITS}/test-sshd@.service`]:
     '[Service]\nExecStart=-/usr/sbin/sshd -i\nStandardInput=socket\nStandardError=journal\nKillMode=process\n',
   [`${UNITS}/sockets.target.d/sshd.conf`]: '[Unit]\nWants=test-sshd.socket\n',
-  // Enabled as on a Proxmox host, but it starts (half a second of Python) only where a test has asked for it.
+  // The unit is enabled as on a Proxmox host, but starts only if a test asks for it, because it takes half a second.
   [`${UNITS}/networking.service.d/test.conf`]: '[Unit]\nConditionPathExists=/etc/network/start-at-boot\n',
   '/etc/tmpfiles.d/sshd.conf': 'd /run/sshd 0755 root root\n',
   // The default key exchange costs ten times as much.
@@ -54,8 +56,8 @@ export function makeKey(file: string): string {
 }
 
 /**
- * A Debian with sshd, apt and Python that keeps its files over a reboot or a power cut. It has no network but its own:
- * a loopback port here leads to its sshd. A unit that makes /run/boot-hangs while it boots leaves it `hung`.
+ * A Debian with sshd, apt and Python that keeps its files across reboots and power cuts. Its network is isolated, and a
+ * local loopback port is forwarded to its sshd. If a unit creates /run/boot-hangs during boot, the host becomes `hung`.
  */
 export class DebianHost {
   readonly name: string
@@ -63,7 +65,7 @@ export class DebianHost {
   port = 0
   state: HostState = 'off'
   boots = 0
-  /** While set, a reboot goes down and does not come back; `powerOff` and `powerOn` end that. */
+  /** While this is set, a reboot hangs after shutting down. `powerOff` followed by `powerOn` recovers the host. */
   hangsOnReboot = false
   readonly #options: HostOptions
   readonly #disk = mkdtempSync('/dev/shm/watchdog-host-')
@@ -93,7 +95,7 @@ export class DebianHost {
     }
   }
 
-  /** The running system; another one after each boot. */
+  /** The running system, which is a new object after each boot. */
   get debian(): Debian {
     if (this.#debian === undefined) throw new Error(`${this.name} is ${this.state}`)
     return this.#debian
@@ -103,14 +105,14 @@ export class DebianHost {
     return this.debian.root(commands)
   }
 
-  /** The output of commands that have to succeed. */
+  /** Runs commands and returns their output. Throws if they fail. */
   async must(commands: string): Promise<string> {
     const { code, output } = await this.root(commands)
     if (code !== 0) throw new Error(`${this.name}: status ${code} from ${commands}\n${output}`)
     return output.trimEnd()
   }
 
-  /** Until its next boot, its 127.0.0.1:`port` leads to ours. */
+  /** Forwards the host's 127.0.0.1:`port` to the same local port until the next boot. */
   async reach(port: number): Promise<void> {
     const path = `/run/outside-${port}.sock`
     await this.#relay({ path: this.debian.path(path) }, () => connect(port, '127.0.0.1'))

@@ -16,13 +16,13 @@ const COMMAND_MS = 120_000
 export type Ran = { readonly code: number; readonly output: string }
 
 export type Installation = {
-  /** The recipe whose root it boots. */
+  /** The recipe that provides the root file system. */
   readonly recipe: 'systemctl' | 'apt-get'
-  /** Where its changes are kept from one boot to the next, in `upper/`. */
+  /** The folder whose `upper/` keeps changes from one boot to the next. */
   readonly disk?: string
 }
 
-/** Why there can be no Debian of its own here, or undefined. */
+/** Returns the reason why a Debian cannot be booted on this machine, or undefined if it can. */
 export function cannotBoot(recipe: Installation['recipe'] = 'systemctl'): string | undefined {
   if (process.getuid?.() !== 0) return 'a systemd of its own needs root'
   const missing = missingPeers(recipe, 'ip', 'unshare', 'nsenter', 'setpriv')
@@ -48,9 +48,9 @@ function cgroups(): string | undefined {
 }
 
 /**
- * A Debian that has booted with a systemd, a network and users of its own, and this checkout in /opt/proxmox-watchdog;
- * `folders` of ours are there, too, by where they are to be seen. It is gone with its first process, and that with this
- * one; on the machine it leaves nothing.
+ * A booted Debian with its own systemd, network and users. This checkout is mounted at /opt/proxmox-watchdog, and
+ * `folders` maps further mount points to local folders. It ends with its init process, which ends with this process,
+ * and it leaves nothing on the machine.
  */
 export class Debian {
   readonly #stage: string
@@ -58,7 +58,7 @@ export class Debian {
   readonly #unshare: ChildProcess
   #said = ''
   #stopped: Promise<void> | undefined
-  /** Settles when its first process has ended. */
+  /** Settles when the init process has exited. */
   readonly ended: Promise<unknown>
 
   private constructor(folders: Readonly<Record<string, string>>, { recipe, disk }: Installation) {
@@ -87,7 +87,7 @@ export class Debian {
     try {
       const isUp = async () => {
         if (debian.#unshare.exitCode !== null) throw new Error(`Debian did not boot: ${debian.#said}`)
-        // Until then its first process still sees the files of this machine.
+        // Until these paths exist, the init process still sees the files of this machine.
         if (!existsSync(debian.path('/old')) || !existsSync(debian.path('/run/systemd/private'))) return false
         return /^(?:running|degraded)/.test((await debian.root('systemctl is-system-running --wait')).output)
       }
@@ -102,7 +102,7 @@ export class Debian {
     }
   }
 
-  /** Runs commands as its owner would type them, an ordinary user with sudo; the first that fails ends them. */
+  /** Runs commands as an ordinary user with sudo, and stops at the first one that fails. */
   owner(commands: string): Promise<Ran> {
     return this.#run(['setpriv', '--reuid=owner', '--regid=owner', '--init-groups', '--reset-env'], `cd\n${commands}`)
   }
@@ -111,7 +111,7 @@ export class Debian {
     return this.#run([], commands)
   }
 
-  /** Runs a program of this checkout on its network, but in our own file system, until Debian stops. */
+  /** Runs a program of this checkout in Debian's network but in the local file system, until Debian stops. */
   spawnOnNetwork(program: string, args: readonly string[]): ChildProcess {
     const child = spawn(
       'nsenter',
@@ -122,7 +122,9 @@ export class Debian {
     return child
   }
 
-  /** One of its files as seen from here. Absolute symbolic links on the way lead out of it. */
+  /**
+   * Returns the local path of one of Debian's files. Absolute symbolic links in it resolve to the local file system.
+   */
   path(file: string): string {
     return `/proc/${this.#init()}/root${file}`
   }
@@ -134,7 +136,7 @@ export class Debian {
 
   async #stop(): Promise<void> {
     if (this.#unshare.exitCode === null && this.#unshare.signalCode === null) {
-      // All of its processes, whatever they are about.
+      // This kills every process in the control group.
       writeFileSync(join(this.#cgroup, 'cgroup.kill'), '1')
       await this.ended
     }
@@ -146,7 +148,7 @@ export class Debian {
     return ['--target', this.#init(), '--net']
   }
 
-  /** Its first process, as it is numbered here. */
+  /** Returns the pid of Debian's init process in the local namespace. */
   #init(): string {
     const pid = this.#unshare.pid
     const children = `/proc/${pid}/task/${pid}/children`
@@ -164,7 +166,10 @@ export class Debian {
   }
 }
 
-/** Answers whether it is gone: a group can be removed a moment after its last process has ended. */
+/**
+ * Tries to remove a control group and reports whether it is gone. Removal works only shortly after its last process
+ * exits.
+ */
 function removeGroup(group: string): boolean {
   try {
     for (const entry of readdirSync(group, { withFileTypes: true })) {

@@ -22,13 +22,13 @@ function pathOf(name: string): string {
 type Options = {
   readonly flags?: readonly string[]
   readonly scheme?: 'http' | 'https'
-  /** The addresses of all members, this one among them. */
+  /** The addresses of all members, including this one. */
   readonly members?: readonly string[]
-  /** What it is run by, such as nsenter. */
+  /** A command that wraps etcd, such as nsenter. */
   readonly wrapper?: readonly string[]
 }
 
-/** One real member of etcd. */
+/** One real etcd member. */
 export class Etcd {
   readonly directory = mkdtempSync(join(tmpdir(), 'watchdog-etcd-'))
   readonly url: string
@@ -51,7 +51,7 @@ export class Etcd {
     ]
   }
 
-  /** A cluster of one, on a loopback address of its own. */
+  /** Starts a single-member cluster on its own loopback address. */
   static async open(flags: readonly string[] = []): Promise<Etcd> {
     const etcd = new Etcd(`${await claimNetwork()}.1`, { flags })
     await etcd.start()
@@ -66,7 +66,7 @@ export class Etcd {
       `--advertise-client-urls=${this.url}`,
     ]
     const [program = '', ...given] = [...wrapper, pathOf('etcd'), ...this.#identity, ...urls, ...flags]
-    // etcd 3.4 refuses to start on arm64 without it.
+    // etcd 3.4 refuses to start on arm64 without ETCD_UNSUPPORTED_ARCH.
     const env = { PATH: process.env.PATH, ETCD_UNSUPPORTED_ARCH: process.arch }
     const child = spawn(program, given, { env, stdio: ['ignore', 'ignore', 'pipe'] })
     this.#child = child
@@ -100,7 +100,7 @@ export class Etcd {
     ).stdout
   }
 
-  /** Takes a snapshot, and answers how to go back to it. */
+  /** Takes a snapshot, and returns a function that restores it. */
   async backUp(): Promise<() => Promise<void>> {
     const file = join(this.directory, 'snapshot')
     await this.ctl('snapshot', 'save', file)

@@ -10,7 +10,7 @@ import { type Bmc, freeUdpPort, startBmc } from './ipmi-sim.ts'
 const reason = missingPeers('fence_ipmilan', 'ipmitool', 'ipmi_sim')
 if (reason !== undefined) console.warn(`skipped: the real fence_ipmilan against a BMC: ${reason}`)
 
-// A shell would trip over it on its way to ipmitool.
+// This password would break if a shell interpreted it on its way to ipmitool.
 const PASSWORD = "it's;$9000&co"
 const never = new AbortController().signal
 
@@ -38,7 +38,7 @@ describe.skipIf(reason)('fence_ipmilan against a BMC', () => {
         username: 'admin',
         password: { file: join(dir, 'password') },
         lanplus: true,
-        // Without it each call looks for a cipher suite first, which takes about ten seconds.
+        // Without this setting each call searches for a cipher suite first, which takes about ten seconds.
         cipher: 3,
         ipmitool_path: peerPath('ipmitool'),
         ...options,

@@ -8,8 +8,8 @@ type PeersFile = { readonly reasons?: Readonly<Record<string, string>> } & Reado
 const PEERS_FILE = new URL('../../.cache/peers/peers.json', import.meta.url)
 
 /**
- * Where an independent program is that a test talks to, such as `fping` or `ipmi_sim`, or why there is none: as the
- * test set-up (`scripts/peers.ts`) found it, else from the PATH.
+ * Returns the path of a third-party program that tests use, such as `fping` or `ipmi_sim`, or the reason why it is
+ * missing. A copy from the test setup (`scripts/peers.ts`) takes precedence over the PATH.
  */
 export function peer(name: string): Peer {
   const brought = readPeers()
@@ -22,7 +22,9 @@ export function peer(name: string): Peer {
   return { missing: `${name} is not installed, and 'bin/node scripts/peers.ts' has not brought it` }
 }
 
-/** For `describe.skipIf`: the reasons why a test cannot run, or undefined where every program it needs is there. */
+/**
+ * Returns the reasons why a test cannot run, for `describe.skipIf`, or undefined if all of the programs are available.
+ */
 export function missingPeers(...names: readonly string[]): string | undefined {
   const reasons = names.flatMap((name) => {
     const found = peer(name)
@@ -31,7 +33,7 @@ export function missingPeers(...names: readonly string[]): string | undefined {
   return reasons.length === 0 ? undefined : reasons.join('; ')
 }
 
-/** For a test that is skipped without the program. */
+/** Returns the path of the program, or throws. Use it in tests that are skipped if the program is missing. */
 export function peerPath(name: string): string {
   const found = peer(name)
   if ('missing' in found) throw new Error(found.missing)

@@ -6,22 +6,22 @@ import { join } from 'node:path'
 
 export type Bmc = {
   readonly port: number
-  /** The power as the simulated machine has it, whatever anybody says. */
+  /** Returns the actual power state of the simulated machine, regardless of what the BMC reports. */
   power(): 'on' | 'off'
-  /** Every call of the machine's power switch so far, such as `set power 0`. */
+  /** Returns every call to the machine's power switch so far, such as `set power 0`. */
   calls(): string[]
-  /** From now on the switch answers success and does nothing. */
+  /** Makes the switch report success without doing anything from now on. */
   jam(): void
   stop(): Promise<void>
 }
 
-/** The simulator ends when its input does, which the kernel closes for us even if the test run is killed. */
+/** The simulator exits when its input is closed, which the kernel does even if the test run is killed. */
 const DIES_WITH_US = `exec 3<&0
 "$@" 3<&- </dev/null & sim=$!
 { cat <&3; kill -9 $sim; } >/dev/null 2>&1 &
 wait $sim`
 
-/** A BMC on a loopback UDP port: OpenIPMI's simulator, with its files in `dir`, for user `admin`. */
+/** Starts OpenIPMI's BMC simulator on a loopback UDP port, with its files in `dir` and the user `admin`. */
 export async function startBmc(ipmiSim: string, dir: string, password: string): Promise<Bmc> {
   const port = await freeUdpPort()
   const paths = { power: join(dir, 'power'), calls: join(dir, 'calls'), jammed: join(dir, 'jammed') }
@@ -49,7 +49,7 @@ export async function startBmc(ipmiSim: string, dir: string, password: string): 
   }
 }
 
-/** What ipmi_sim runs as the chassis: `get power` is to print `power:0` or `power:1`, `set power 0|1` switches. */
+/** Returns the chassis script for ipmi_sim. `get power` prints `power:0` or `power:1`, and `set power 0|1` switches. */
 function powerSwitch(paths: { power: string; calls: string; jammed: string }): string {
   return `#!/bin/sh
 echo "$*" >> '${paths.calls}'
@@ -86,7 +86,7 @@ export async function freeUdpPort(): Promise<number> {
   return port
 }
 
-/** Resolves when the kernel lists a UDP socket at `port`: the simulator says nothing when it is ready. */
+/** Resolves when the kernel lists a UDP socket at `port`, because the simulator does not announce that it is ready. */
 async function listening(port: number, child: ChildProcess, log: string): Promise<void> {
   let failed: string | undefined
   child.once('error', (error) => {

@@ -1,8 +1,8 @@
-/** A mail taken apart, by a reading of RFC 5322, 2045 and 2047 that shares nothing with what wrote it. */
+/** A parsed mail. The parser follows RFC 5322, 2045 and 2047, and shares no code with the sender. */
 export type Mail = {
-  /** Names in lower case, unfolded, as they stand and in their order. */
+  /** The unfolded, undecoded headers in order, with their names in lower case. */
   readonly headers: readonly (readonly [string, string])[]
-  /** The one header of that name, with encoded words decoded; throws where there is none or more. */
+  /** Returns the decoded value of a header. Throws unless exactly one header has this name. */
   header(name: string): string
   readonly parts: readonly { readonly type: string; readonly text: string }[]
 }

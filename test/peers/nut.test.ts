@@ -262,7 +262,7 @@ describe.skipIf(reason)('a real upsd and a real upsmon', () => {
     await upsd.sayForcedShutdown()
     const live = await heard('FSD')
     expect(live.status).toContain('OL')
-    // The latch is what a new connection finds first.
+    // A new connection sees the latched flag immediately.
     await watch?.close()
     begin()
     expect(await until(({ hearing }) => hearing === 'heard')).toMatchObject({ status: expect.arrayContaining(['FSD']) })

@@ -8,17 +8,17 @@ import Provider from 'oidc-provider'
 
 export type OpenIdProvider = Awaited<ReturnType<typeof startOpenIdProvider>>
 
-/** The provider's own form loads a font from the internet. */
+/** Replaces the provider's own login form, which loads a font from the internet. */
 const FORM =
   '<!doctype html><html lang="en"><title>Log in</title><form method="post"><input name="login" aria-label="Name"><button type="submit">Continue</button></form>'
 
-/** npm's oidc-provider on loopback. Those in `groups` log in by their name alone; anybody else is denied. */
+/** Starts npm's oidc-provider on loopback. Users listed in `groups` log in by name alone, and all others are denied. */
 export async function startOpenIdProvider(options: {
   redirectUri: string
   groups: Record<string, string[]>
   clientId?: string
   clientSecret?: string
-  /** It takes the id and the secret of basic authentication as they are, without decoding them. */
+  /** Whether the provider uses the id and secret of basic authentication literally, without decoding them. */
   isLiteral?: boolean
 }) {
   const { redirectUri, groups, clientId = 'watchdog', clientSecret = randomUUID() } = options
@@ -54,12 +54,12 @@ export async function startOpenIdProvider(options: {
     })
   }
   const serve = provider.callback()
-  /** How the client authenticated in each request for a token. */
+  /** The authentication method that the client used in each token request. */
   const logins: ('basic' | 'form')[] = []
   server.on('request', (incoming, outgoing) => {
     const basic = /^Basic (.*)/.exec(incoming.headers.authorization ?? '')?.[1]
     if (incoming.url === '/token') logins.push(basic === undefined ? 'form' : 'basic')
-    // Encoding it once more cancels the decoding that oidc-provider does.
+    // Encoding the header once more cancels the decoding that oidc-provider does.
     if (options.isLiteral && basic) incoming.headers.authorization = `Basic ${btoa(atob(basic).replaceAll('%', '%25'))}`
     return (incoming.url?.startsWith('/interaction/') ? interact : serve)(incoming, outgoing)
   })

@@ -37,7 +37,7 @@ function configure(changes = {}, secret: string = provider.clientSecret) {
 
 const follow = async (url: string, body?: string) => (await browser.call(url, body)).location ?? ''
 
-/** Goes through the provider's form, and answers the address that it sends the browser back to. */
+/** Submits the provider's login form, and returns the URL that the browser is redirected to. */
 async function callbackFor(name: string, to = '') {
   const form = await follow(await follow(`${OPENID_START_PATH}?${new URLSearchParams({ to })}`))
   return follow(await follow(form, `login=${name}`))

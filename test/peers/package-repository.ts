@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 export type TestPackage = {
   readonly name: string
   readonly version: string
-  /** By path; executable where they start with `#!`, and configuration files where they are in /etc. */
+  /** The files by path. Those that start with `#!` are executable, and those in /etc are conffiles. */
   readonly files?: Readonly<Record<string, string>>
   /** Shell commands, run by `sh -e`. */
   readonly postinst?: string
@@ -30,7 +30,7 @@ export class PackageRepository {
     this.#index()
   }
 
-  /** Lines for sources.list, where the folder is found at `uri`. */
+  /** Returns the lines for sources.list, given that the folder is available at `uri`. */
   sources(uri: string): string {
     return Object.keys(LABELS)
       .map((suite) => `deb [trusted=yes arch=all lang=none] ${uri} ${suite} main\n`)

@@ -6,7 +6,7 @@ import { peer } from './find-peer.ts'
 
 export type Prometheus = { readonly url: string; stop(): Promise<void> }
 
-/** Debian's Prometheus on a free port of loopback, with its own directory. Ready when this resolves. */
+/** Starts Debian's Prometheus on a free loopback port with its own directory. Resolves when it is ready. */
 export async function startPrometheus(config: string, rules: string): Promise<Prometheus> {
   const found = peer('prometheus')
   if ('missing' in found) throw new Error(found.missing)
@@ -19,7 +19,7 @@ export async function startPrometheus(config: string, rules: string): Promise<Pr
       `--config.file=${join(directory, 'prometheus.yml')}`,
       `--storage.tsdb.path=${join(directory, 'data')}`,
       '--web.listen-address=127.0.0.1:0',
-      // Its pages are packages of their own.
+      // The console templates are in separate packages.
       `--web.console.templates=${directory}`,
       `--web.console.libraries=${directory}`,
     ],

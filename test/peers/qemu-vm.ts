@@ -14,7 +14,7 @@ import { rootOf } from './qemu.ts'
 
 type Fields = Record<string, unknown>
 
-/** A Unix socket that QEMU connects to, for a protocol of lines: QMP, the guest agent's, or qtest. */
+/** A Unix socket that QEMU connects to for a line-based protocol: QMP, the guest agent protocol or qtest. */
 export class QemuSocket {
   readonly path: string
   /** The names of QMP events. VSERPORT_CHANGE is listed only when a port is opened. */
@@ -28,7 +28,7 @@ export class QemuSocket {
     const server = createServer().listen(path)
     onTestFinished(() => void server.close())
     this.#socket = once(server, 'connection').then(([socket]) => {
-      // QEMU is killed at the end of each test.
+      // Errors are ignored because QEMU is killed at the end of each test.
       createInterface(socket)
         .on('line', (line) => this.#take(line))
         .on('error', () => {})
@@ -96,7 +96,7 @@ exec /agent/ld-linux-x86-64.so.2 --library-path /agent /agent/qemu-ga -p /dev/vp
 
 type Bridged = { readonly qmp: QemuSocket; readonly agent?: QemuSocket; readonly agentRuns?: () => boolean }
 
-/** Answers the API calls about VM 100 from a real QEMU and its agent, as PVE/API2/Qemu/Agent.pm relays them. */
+/** Serves the API calls about VM 100 from a real QEMU and its agent, as PVE/API2/Qemu/Agent.pm does. */
 export function bridge({ qmp, agent, agentRuns }: Bridged): ClusterAsk {
   const answer = async ({ path, params = {} }: ApiRequest): Promise<unknown> => {
     if (path.endsWith('/pending')) return [{ key: 'watchdog', value: 'i6300esb' }]
@@ -113,7 +113,7 @@ export function bridge({ qmp, agent, agentRuns }: Bridged): ClusterAsk {
       (data) => ({ ok: true, value: { data } }),
       (error) => failure('server-error', `pve1 answers 500: ${error.message}`),
     )
-  // Deadlines get ten times as long: an emulator on a busy machine is that slow.
+  // Deadlines are ten times as long, because an emulator on a busy machine is that slow.
   const [slow, real] = [new PacedClock(0.1), new SystemClock()]
   return {
     clock: { pace: 1, now: () => slow.now(), sleep: (ms, signal) => real.sleep(ms, signal) },

@@ -6,11 +6,11 @@ import { missingPeers, peer } from './find-peer.ts'
 
 const QEMU = 'qemu-system-x86_64'
 
-/** For `describe.skipIf`: why no virtual machine can be booted here. */
+/** The reason why no virtual machine can be booted here, for `describe.skipIf`. */
 export const missingQemu =
   missingPeers(QEMU, 'busybox') ?? (kernels().length > 0 ? undefined : 'no kernel was unpacked')
 
-/** Where the packages of a peer are unpacked. */
+/** Returns the folder into which the packages of a peer are unpacked. */
 export function rootOf(name: string): string {
   const found = peer(name)
   if ('missing' in found) throw new Error(found.missing)
@@ -58,7 +58,7 @@ export function makeInitramfs(folder: string, { init, modules = [], files = {} }
   put('init', `${PREAMBLE}${init}\n`)
   const available = modules.length === 0 ? [] : globSync('{usr/,}lib/modules/**/*.ko*', { cwd: root })
   for (const name of modules) {
-    // One that has no file is built into the kernel.
+    // A module that has no file is built into the kernel.
     const path = available.find((each) => basename(each).startsWith(`${name}.ko`))
     if (path !== undefined) put(path.replace(/^usr\//, ''), readFileSync(join(root, path)))
   }
@@ -104,10 +104,13 @@ export function startQemu(args: readonly string[]): Machine {
   }
 }
 
-/** Skips what is slow in an emulator, and the timer check that fails on a busy machine. */
+/** These options skip steps that are slow in an emulator, and the timer check that fails on a busy machine. */
 export const KERNEL_OPTIONS = 'console=ttyS0 quiet no_timer_check cryptomgr.notests mitigations=off lpj=4000000'
 
-/** Unpacking itself takes an emulated kernel longer than the rest of its boot. The offsets are of the x86 boot protocol. */
+/**
+ * Decompresses the kernel beforehand, because in an emulator that takes longer than the rest of the boot. The offsets
+ * come from the x86 boot protocol.
+ */
 function uncompressedKernel(folder: string): string {
   const image = readFileSync(debianKernel())
   const start = (image.readUInt8(0x1f1) + 1) * 512 + image.readUInt32LE(0x248)

@@ -4,15 +4,15 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { cannotBoot, Debian } from './debian.ts'
 
-/** The manual's own commands, typed by an ordinary user on a fresh Debian with a real systemd. */
+/** These tests run the manual's own commands as an ordinary user on a fresh Debian with a real systemd. */
 const page = (name: string) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8')
 const STEPS = page('getting-started')
 const STRIP_AT_HOME = fileURLToPath(new URL('./strip-at-home.ts', import.meta.url))
-/** The Debian has no way out: its packages are there, and this checkout stands where the clone would be. */
+/** The Debian has no internet access. Its packages are preinstalled, and this checkout replaces the clone. */
 const NEEDS_NETWORK = /apt-get install|git clone|setup\.mjs/
 
 const blocks = (text: string) => [...text.matchAll(/```sh\n(.*?)```/gs)].map(([, block = '']) => block)
-/** The first command within the steps that begins like this, as one line. */
+/** Returns the first command in the steps that begins with `start`, as one line. */
 function inline(start: string): string {
   const spans = [...STEPS.replaceAll(/```.*?```/gs, '').matchAll(/`([^`]+)`/g)]
   const commands = spans.map(([, span = '']) => span.replaceAll(/\s+/g, ' '))
@@ -68,7 +68,7 @@ describe.skipIf(reason)('the first steps after an installation from a clone, fol
     expect(made.code).toBe(0)
     expect(await service('ActiveState')).toBe('active')
     expect(await service('User')).toBe('proxmox-watchdog')
-    // A setting that systemd does not know would be passed over in silence.
+    // systemd would silently ignore an unknown setting.
     const verified = await debian.root('systemd-analyze verify proxmox-watchdog.service')
     expect(verified).toEqual({ code: 0, output: '' })
   })

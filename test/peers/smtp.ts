@@ -2,7 +2,7 @@ import type { AddressInfo } from 'node:net'
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server'
 import type { KeyPair } from '../sockets/certificate.ts'
 
-/** A mail as the server got it: its envelope, and every byte of it. */
+/** A mail as the server received it, with its envelope and raw content. */
 export type Received = {
   readonly from: string
   readonly to: readonly string[]
@@ -12,7 +12,9 @@ export type Received = {
   readonly helo: string
 }
 
-/** A reply other than success, such as `[550, '5.1.1 nobody of this name']`, or `hang`, or `drop` of the connection. */
+/**
+ * How the server fails: with a reply such as `[550, '5.1.1 no such user']`, by hanging, or by dropping the connection.
+ */
 export type Manner = readonly [number, string] | 'hang' | 'drop' | undefined
 
 export type Manners = {
@@ -20,11 +22,11 @@ export type Manners = {
   login?: (user: string, password: string) => Manner
   sender?: (address: string) => Manner
   recipient?: (address: string) => Manner
-  /** After the whole message was read. What is dropped or hangs here was taken: it is among `mails`. */
+  /** Called after the whole message was read. With `drop` or `hang` the mail is still accepted and added to `mails`. */
   data?: (mail: Received) => Manner
 }
 
-/** An independent mail server on loopback, with the refusals that a test asks of it. */
+/** A third-party mail server on loopback whose failures a test can control. */
 export class MailServer {
   readonly mails: Received[] = []
   readonly logins: string[] = []
@@ -67,7 +69,10 @@ export class MailServer {
     this.#server.on('error', () => {})
   }
 
-  /** `security` as the channel names it; with `none` there is no STARTTLS to be had, and logins go in the clear. */
+  /**
+   * `security` has the same values as the channel setting. With `none`, STARTTLS is disabled and logins are
+   * unencrypted.
+   */
   static async open(
     security: 'starttls' | 'tls' | 'none',
     pair?: KeyPair,
@@ -87,7 +92,7 @@ export class MailServer {
     return (this.#server.server.address() as AddressInfo).port
   }
 
-  /** How many connections are open now. */
+  /** The number of open connections. */
   get open(): number {
     return this.#server.connections.size
   }
@@ -103,7 +108,7 @@ export class MailServer {
     else if (manner !== 'hang') done(Object.assign(new Error(manner[1]), { responseCode: manner[0] }))
   }
 
-  /** After STARTTLS this is the TLS socket; the plain one below it must not be destroyed by itself. */
+  /** Destroys each connection. After STARTTLS this must be done on the TLS socket, not on the plain one beneath it. */
   #drop(): void {
     for (const { _socket } of this.#server.connections) _socket.destroy()
   }

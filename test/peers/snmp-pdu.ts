@@ -36,7 +36,7 @@ const MODELS = {
   'eaton-g3': { id: `${EATON}.7`, outlet: () => [] },
 }
 
-/** Starts a real snmpd on loopback that plays a PDU with three outlets, all on. Returns its UDP port. */
+/** Starts a real snmpd on loopback that imitates a PDU with three outlets, all on. Returns its UDP port. */
 export async function startPdu(model: keyof typeof MODELS): Promise<number> {
   const probe = createSocket('udp4').bind(0, '127.0.0.1')
   await once(probe, 'listening')

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { missingPeers, peer } from './find-peer.ts'
 
-/** What the package would have set up: its user, and its folder under `/run`. */
+/** Creates what the sshd package would have set up: its user and its folder under `/run`. */
 const SET_UP = `
 set -e
 passwd=$1; shift
@@ -18,7 +18,7 @@ fi
 exec "$@"
 `
 
-/** Why there is no real sshd to start; undefined where there is one. */
+/** Returns the reason why a real sshd cannot be started, or undefined if it can. */
 export function sshdMissing(folder: string): string | undefined {
   const missing = missingPeers('sshd', 'ssh', 'ssh-keygen')
   if (missing !== undefined) return missing
@@ -28,7 +28,7 @@ export function sshdMissing(folder: string): string | undefined {
   return tried.status === 0 ? undefined : 'its user cannot be had in a mount namespace here'
 }
 
-/** An unpacked sshd with the user that it needs, in a mount namespace that is gone with it: the machine stays as it was. */
+/** Returns a command that runs the unpacked sshd in a private mount namespace, so that the machine is not changed. */
 export function sshdCommand(folder: string, config: string): readonly string[] {
   const found = peer('sshd')
   if ('missing' in found) throw new Error(found.missing)

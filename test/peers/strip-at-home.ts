@@ -5,8 +5,8 @@ import { startLab } from '../../src/lab/servers/index.ts'
 import { homeLab } from '../../src/lab/world/index.ts'
 
 /**
- * The lab's strip and first host at the addresses that the README uses, for a network namespace that has these: the lab
- * itself stays on loopback. Says `ready` when it answers, and runs until it is killed.
+ * Exposes the lab's strip and first host at the addresses that the README uses, in a network namespace that has those
+ * addresses. The lab itself stays on loopback. Prints `ready` once it listens, and runs until it is killed.
  */
 const { values } = parseArgs({
   options: {

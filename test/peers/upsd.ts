@@ -35,17 +35,17 @@ export function upsdMissing(): string | undefined {
   return process.getuid?.() === 0 ? undefined : 'a real upsd was tried as root only'
 }
 
-/** A real upsd with the driver that plays a UPS, on a free port of loopback. */
+/** A real upsd with the dummy-ups driver, on a free loopback port. */
 export class Upsd {
   readonly directory = mkdtempSync(join(tmpdir(), 'upsd-'))
   port = 0
   certificate = ''
   #server: ChildProcess | undefined
   readonly #drivers = new Map<string, ChildProcess>()
-  /** What each UPS says: its driver reads it once, when it starts. */
+  /** The variables of each UPS. Its driver reads them once at startup. */
   readonly #says = new Map<string, Map<string, string>>()
 
-  /** `isEncrypted`: with a certificate of its own, whose text is in `certificate`. */
+  /** Starts upsd. With `isEncrypted` it gets its own certificate, whose text is in `certificate`. */
   static async start(units: readonly string[] = ['ups'], { isEncrypted = false } = {}): Promise<Upsd> {
     const upsd = new Upsd()
     const { directory } = upsd
@@ -63,7 +63,7 @@ export class Upsd {
     return upsd
   }
 
-  /** With a driver of the test's own, which listens on the socket that upsd expects. */
+  /** Starts upsd with a driver that the test provides, listening on the socket that upsd expects. */
   static async withDriver(name: string, driver: Server): Promise<Upsd> {
     const upsd = new Upsd()
     const { directory } = upsd
@@ -77,7 +77,9 @@ export class Upsd {
     return upsd
   }
 
-  /** As upsd.conf(5) asks for: Debian's upsd is built with NSS, which keeps keys in a database. */
+  /**
+   * Creates a certificate as upsd.conf(5) describes. Debian's upsd is built with NSS, which keeps keys in a database.
+   */
   #certify(): string {
     const database = join(this.directory, 'certificates')
     const noise = join(this.directory, 'noise')
@@ -117,7 +119,10 @@ export class Upsd {
     while (!(await answers(this.port))) await sleep(20)
   }
 
-  /** The drivers go with it: one of NUT 2.8.0 aborts at the first change after its upsd is gone (`send_to_all`, drivers/dstate.c). */
+  /**
+   * Stops the drivers too, because in NUT 2.8.0 a driver aborts at the first change after upsd has exited
+   * (`send_to_all`, drivers/dstate.c).
+   */
   async stopServer(): Promise<void> {
     await stop(this.#server)
     for (const name of this.#drivers.keys()) await this.stopDriver(name)
@@ -132,7 +137,9 @@ export class Upsd {
     this.#drivers.get(name)?.kill(frozen ? 'SIGSTOP' : 'SIGCONT')
   }
 
-  /** Plays an event, such as `ups.status=OB DISCHRG`. A driver that has only started takes none for a moment. */
+  /**
+   * Sets a variable, such as `ups.status=OB DISCHRG`. Retries because a driver rejects changes just after its start.
+   */
   async set(setting: string, name = 'ups'): Promise<void> {
     const args = ['-s', setting, '-u', ADMIN.username, '-p', ADMIN.password, `${name}@127.0.0.1:${this.port}`]
     let said = ''
@@ -149,7 +156,7 @@ export class Upsd {
     throw new Error(`${setting}: ${said}`)
   }
 
-  /** What a person types to test a shutdown, and what the primary does when a battery is low. */
+  /** Starts upsmon as the primary, which sets a forced shutdown on a low battery or on request. */
   forceShutdown(): void {
     const conf = join(this.directory, 'upsmon.conf')
     const lines = [

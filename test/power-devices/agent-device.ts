@@ -6,7 +6,10 @@ import { peerPath } from '../peers/find-peer.ts'
 
 export const AGENT = join(import.meta.dirname, 'agent.sh')
 
-/** What agent.sh talks to: one line of password, action and outlet, one line back. No outlet means outlet 0, as on a BMC. */
+/**
+ * The device that agent.sh talks to. A request is one line with a password, an action and an outlet, and the response
+ * is one line. A missing outlet means outlet 0, as on a BMC.
+ */
 export class AgentDevice extends SwitchServer {
   settings(password: object): Record<string, unknown> {
     return { driver: 'fence', agent: AGENT, options: { ip: this.address, ipport: this.port, password } }

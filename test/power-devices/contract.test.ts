@@ -21,7 +21,7 @@ async function hung(context: TestContext, subject: Subject, options?: RigOptions
   return rig
 }
 
-/** Between the verified OFF of a recovery and its ON. */
+/** Opens a rig that is between the verified OFF of a recovery and its ON. */
 async function holding(context: TestContext, subject: Subject, options?: RigOptions): Promise<Rig> {
   const rig = await hung(context, subject, options)
   await rig.until('outlets-off')

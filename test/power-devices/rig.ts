@@ -32,10 +32,12 @@ const NETWORK = await claimNetwork()
 export const ADDRESS = `${NETWORK}.205`
 
 let opened = 0
-/** Rigs that run at once have different addresses, so that none takes a port while another has it closed. */
+/** Concurrent rigs use different addresses, so that none takes a port that another has closed temporarily. */
 const nextAddress = () => `${NETWORK}.${1 + (opened++ % 200)}`
 
-/** pve1 on outlet 0 of a strip, and a bystander on outlet 1. Its time stands still until it is advanced. */
+/**
+ * Creates a world with pve1 on outlet 0 of a strip and another host on outlet 1. Time passes only when it is advanced.
+ */
 export function createSite(pve1: Partial<HostSpec> = {}): SwitchSite {
   const world = createWorld({
     strips: [{ name: 'strip', deviceId: 'A1'.repeat(20), outletCount: 2, aliases: ['pve1', 'nas'] }],
@@ -48,25 +50,25 @@ export function createSite(pve1: Partial<HostSpec> = {}): SwitchSite {
 }
 
 export type RigOptions = {
-  /** Real time. The default is never reached, however busy the machine is. */
+  /** The device timeout in real time. The default is never reached, however busy the machine is. */
   readonly timeout?: string
   readonly site?: SwitchSite
   readonly address?: string
-  /** Further keys of pve1 and of its device. */
+  /** Additional configuration keys of pve1 and of its device. */
   readonly host?: object
   readonly device?: object
 }
 
 /**
- * The real core, queue and driver against an emulator on real sockets. Time is virtual, and stands still while a command
- * is under way.
+ * Runs the real core, queue and driver against an emulator on real sockets. Time is virtual, and stands still while a
+ * command is in flight.
  */
 export class Rig {
   readonly world: World
   readonly emulator: Emulator
   readonly device: PowerDevice
   readonly events: Event[] = []
-  /** Of commands and checks. */
+  /** The failures of commands and device checks. */
   readonly failures: { readonly code: string; readonly sentence: string }[] = []
   state: State
   onWakeOnLan: ((to: WakeOnLan) => Promise<void>) | undefined
@@ -143,7 +145,7 @@ export class Rig {
     await this.emulator.follow()
   }
 
-  /** The check that the daemon makes every minute. */
+  /** Runs the device check that the daemon performs every minute. */
   async check(): Promise<void> {
     await this.emulator.follow()
     for (const device of this.#queues.names()) {
@@ -195,7 +197,7 @@ export class Rig {
   }
 }
 
-/** A rig whose emulator the test can reach. `traits` are set before the first request. */
+/** Opens a rig and also returns its emulator. `traits` are set on the emulator before the first request. */
 export async function rigWith<Server extends SwitchServer>(
   context: TestContext,
   Kind: new (site: SwitchSite, login: Login) => Server,
@@ -207,7 +209,9 @@ export async function rigWith<Server extends SwitchServer>(
   return { server, rig: await Rig.open(context, { open: served(() => server) }, { ...options, site }) }
 }
 
-/** The core reads every two seconds for as long as an OFF may land: with the long timeout that would be hundreds of reads. */
+/**
+ * The core reads every two seconds while an OFF may still land. With the long timeout that would be hundreds of reads.
+ */
 const SLOWEST_COMMAND_MS = 6_000
 
 function configure({ settings, outlet }: Emulator, options: RigOptions): Configuration {

@@ -13,11 +13,11 @@ export const LOGIN: Login = { username: 'admin', password: 'c0rrect&horse=+%' }
 export const SECRET = { env: 'CONTRACT_PASSWORD' }
 process.env[SECRET.env] = LOGIN.password
 
-/** A running emulator. The host hangs on the world's outlet 0. */
+/** A running emulator. The host is plugged into the world's outlet 0. */
 export type Emulator = {
-  /** Its section in a configuration, without `name`. */
+  /** The device's configuration section, without `name`. */
   readonly settings: Record<string, unknown>
-  /** What the configuration calls the host's outlet; empty for a BMC. */
+  /** The name of the host's outlet in the configuration. It is empty for a BMC. */
   readonly outlet: string
   plan(mishap: SwitchMishap): void
   demandLogin(login: Login): void
@@ -26,13 +26,16 @@ export type Emulator = {
   stop(): Promise<void>
 }
 
-/** A driver against one kind of device. */
+/** A driver combined with one kind of device. */
 export type Subject = {
   readonly title: string
   readonly driver: string
-  /** `timer`: it can turn on by itself. `identity`: it says who it is. `hub`: it is reached through one. */
+  /**
+   * The device's features. `timer` means that it can turn on by itself, `identity` that it reports a unique id, and
+   * `hub` that it is reached through a hub.
+   */
   readonly has: readonly ('timer' | 'identity' | 'hub')[]
-  /** Why it cannot be tested on this machine. */
+  /** The reason why the device cannot be tested on this machine. */
   readonly missing?: string
   open(site: SwitchSite, address: string): Promise<Emulator>
 }

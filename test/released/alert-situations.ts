@@ -21,7 +21,7 @@ import {
   verdict,
 } from '../../src/core/cluster/testing/situations.ts'
 
-/** Each shape of subject that an alert can have, by what the alert is about. */
+/** Examples of every form that an alert's subject can have, by the kind of subject. */
 export const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   host: ['pve2'],
   target: ['pve2', 'outlet:strip/3'],
@@ -46,7 +46,7 @@ const everywhere = (more: Parameters<typeof storage>[2]) =>
 const log = { whole: true, guests: { 100: { ok: false, why: 'no space left' } } }
 const service = (state: string) => ({ sid: 'vm:100', node: 'pve1', state, requestState: 'started' })
 
-/** A rule about a cluster chooses its subject, and with it the labels. So these alerts are also compared by situation. */
+/** A cluster rule chooses its own subject, and with it the labels, so these alerts are also compared by situation. */
 export const SITUATIONS: Readonly<Record<string, readonly [LabSpec, Clues?]>> = {
   'a node is cut off': [{ specs: cutOff3 }],
   'no node has quorum': [{ specs: allAlone }],

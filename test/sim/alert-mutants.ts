@@ -2,7 +2,7 @@ import { edit, type Mutant } from './mutant.ts'
 
 const OWN = 'alerts/own/'
 
-/** Bugs of an alert path that misses alerts, or cries wolf. */
+/** Bugs that make the alert path miss alerts or raise false ones. */
 export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'an alert is stored after the commit instead of with it',

@@ -12,7 +12,7 @@ import { MINUTE, SECOND } from './setup.ts'
 import type { Simulation } from './simulation.ts'
 import type { Fate } from './watch.ts'
 
-/** What nobody is to be alarmed by while the host is in somebody's hands. */
+/** The alerts that must not fire while a host is off on purpose, in maintenance or being updated. */
 const ABOUT_DEAD_HOSTS: readonly OwnAlertName[] = [
   'ProxmoxHostDown',
   'ProxmoxHostWedged',
@@ -22,23 +22,23 @@ const ABOUT_DEAD_HOSTS: readonly OwnAlertName[] = [
   'ProxmoxMaxPowerCycles',
   'ProxmoxPowerCycleFailed',
 ]
-/** How long an overdue ON may be tried before everybody is called. */
+/** How long an overdue ON may be retried before the most urgent alert must fire. */
 const OVERDUE_MS = 75 * SECOND
 
-/** What people know by the alerts alone, checked at every step against what is so. */
+/** Checks at every step that the alerts match the real situation. */
 export class AlertSafety {
   readonly #sim: Simulation
   readonly #ledger: Ledger
   readonly #fail: (rule: string) => never
-  /** By fingerprint: what fires for whoever has read everything that was announced. */
+  /** The alerts that are firing according to all announcements, by fingerprint. */
   firing = new Map<string, AlertUpdate>()
-  /** The same for whoever reads only what is on the disk. */
+  /** The alerts that are firing according to the disk, by fingerprint. */
   #onDisk = new Map<string, AlertUpdate>()
-  /** Fingerprint and begin of everything that ever fired. */
+  /** The fingerprint and start time of every alert that has ever fired. */
   readonly #begun = new Set<string>()
-  /** Targets whose OFF on request was announced since it was planned. */
+  /** The targets whose requested OFF has been announced since it was planned. */
   readonly #offReported = new Set<string>()
-  /** When each host was last down for a good reason. */
+  /** When each host was last down for a legitimate reason. */
   readonly #excusedMs = new Map<string, number>()
   readonly #overdueSinceMs = new Map<string, number>()
 
@@ -70,7 +70,7 @@ export class AlertSafety {
     this.#overdueIsReported(after, now)
   }
 
-  /** On the wire: whoever reads the disk knows of it. */
+  /** Checks that an OFF that is being sent has already been announced on disk. */
   sent(command: Command): void {
     const operation = this.#sim.durable.intents[command.intent]
     if (command.op !== 'off' || operation?.kind !== 'cycle' || isDisabled(this.#sim, 'ProxmoxPowerCycle')) return
@@ -81,7 +81,10 @@ export class AlertSafety {
       this.#fail(`the OFF of ${outletKey(command.ref)} left, and its announcement is not on the disk`)
   }
 
-  /** A host that was held back for long fires as such, unless it is, or was until a moment ago, in somebody's hands. */
+  /**
+   * Reports whether a long hold is accounted for: its alert fires, or the host was recently down for a legitimate
+   * reason.
+   */
   knowsHold(host: string, now: At): boolean {
     const excusedMs = this.#excusedMs.get(host) ?? Number.NEGATIVE_INFINITY
     return this.fires('ProxmoxRecoveryHeld', host) || now.monoMs - excusedMs < 2 * this.#sim.policy.intervalMs
@@ -92,7 +95,7 @@ export class AlertSafety {
     return false
   }
 
-  /** What fires before what is noted, and that before what ends. */
+  /** Checks that firing alerts come before notes, and notes before resolutions. */
   #inOrder({ incoming }: Decision): void {
     const rank = incoming.map((each) => (each.kind === 'note' ? 2 : each.status === 'resolved' ? 3 : 1))
     if (rank.some((each, at) => at > 0 && each < (rank[at - 1] as number))) this.#fail('alerts and notes out of order')
@@ -119,7 +122,7 @@ export class AlertSafety {
     if (name === 'ProxmoxSwitchedOff') this.#offReported.add(targetOf(labels))
   }
 
-  /** In the decision that hands out an OFF, or before it. */
+  /** Checks that an OFF is announced no later than in the decision that issues it. */
   #cutIsReported(command: Command, after: State): void {
     const operation = after.intents[command.intent] as PowerOperation
     const { target, kind } = operation
@@ -138,7 +141,7 @@ export class AlertSafety {
     }
   }
 
-  /** What the core remembers to fire is what people were notified of. */
+  /** Checks that the alerts that the core records as firing are exactly those that were announced. */
   #recordsAgree(after: State): void {
     const records = Object.values(after.alerts).filter(({ state }) => state === 'firing')
     const lost = records.find(({ fired }) => fired === undefined || !this.firing.has(fired.fingerprint))
@@ -164,7 +167,7 @@ export class AlertSafety {
     }
   }
 
-  /** An outlet of ours that is off for longer than was promised has everybody's attention. */
+  /** Checks that the most urgent alert fires for an outlet that the watchdog has left off past its deadline. */
   #overdueIsReported(after: State, now: At): void {
     for (const operation of Object.values(after.intents)) {
       const { id, target, barrier, mustBeOnBy, onFailedTold } = operation
@@ -193,7 +196,7 @@ function isDisabled({ policy }: Simulation, name: OwnAlertName): boolean {
   return policy.disabledAlerts?.includes(name) === true
 }
 
-/** As a label says it: a bare outlet is `DEVICE/OUTLET`. */
+/** Returns the target as it appears in a label, in which an outlet without a host is `DEVICE/OUTLET`. */
 function nameOf(target: string): string {
   return target.replace(/^outlet:/, '')
 }
@@ -227,7 +230,9 @@ function isInHands(state: State, host: HostPolicy): boolean {
   )
 }
 
-/** Seen to go down in good order: the reboot has its grace, and who shuts a host down has an hour. */
+/**
+ * Reports whether the host stopped cleanly and recently: within its boot grace for a reboot, or an hour for a shutdown.
+ */
 function isStoppedInOrder(state: State, host: HostPolicy, now: At): boolean {
   const stop = feedsOf(state).peers[host.cluster]?.cleanStops[host.name]
   if (stop === undefined) return false

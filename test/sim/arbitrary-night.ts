@@ -239,7 +239,7 @@ export const arbitraryClusterNight: fc.Arbitrary<Night> = fc
     return { ...night, cluster: true, lengthS: LENGTH_S, faults: [...(troubles as Fault[]), ...faults] }
   })
 
-/** A random night. Always one host in trouble; shrinks to few faults. */
+/** A random night in which at least one host fails. It shrinks to a night with few faults. */
 export const arbitraryNight: fc.Arbitrary<Night> = fc
   .record({
     timers: fc.boolean(),

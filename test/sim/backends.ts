@@ -12,14 +12,14 @@ import {
 
 export type Seen = { readonly state: 'on' | 'off'; readonly watts?: number; readonly alias?: string }
 
-/** What hangs behind a device's driver, as it is this very moment. */
+/** The actual state of the hardware behind a device's driver. */
 export interface Backend {
   reachable(): boolean
   deviceId(): string
   outlets(): readonly string[]
   see(outlet: string): Seen | undefined
   turn(outlet: string, on: boolean, delivery: Delivery): void
-  /** False where there is no timer. */
+  /** Arms the timer. Returns false if the device has none. */
   arm(outlet: string, seconds: number): boolean
   disarm(outlet: string): boolean
 }
@@ -56,7 +56,7 @@ export function stripBackend(world: World, name: string): Backend {
   }
 }
 
-/** A management controller: it presses the host's power button. It lives while the host has standby power. */
+/** Returns a BMC that presses the host's power button. It is reachable while the host has standby power. */
 export function bmcBackend(world: World, name: string): Backend {
   const host = findHost(world, name)
   if (host === undefined) throw new RangeError(`no host ${name}`)

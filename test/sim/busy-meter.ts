@@ -1,7 +1,7 @@
-/** How often something happens, to notice what turns without end. */
+/** Counts how often something happens, in order to detect busy loops. */
 export class BusyMeter {
   total = 0
-  /** The most within one second so far. */
+  /** The highest count within one second so far. */
   busiestSecond = 0
   #second = -1
   #inSecond = 0

@@ -1,6 +1,6 @@
 import { edit, type Mutant } from './mutant.ts'
 
-/** Bugs in how the words of a cluster's nodes are judged. */
+/** Bugs in how the views of a cluster's nodes are evaluated. */
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'the view of a node without quorum is trusted',

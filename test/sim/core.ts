@@ -7,7 +7,7 @@ import { apply, snapshotOf } from '../../src/core/state/apply.ts'
 import { initialState } from '../../src/core/state/initial.ts'
 import { stepUpdates } from '../../src/core/updates/step.ts'
 
-/** What the simulation drives. Passed in, so that a mutant can stand in for the real one. */
+/** The functions that the simulation drives. They are passed in, so that a mutant can replace the real core. */
 export type Core = {
   readonly decide: typeof decide
   readonly stepUpdates: typeof stepUpdates
@@ -15,7 +15,7 @@ export type Core = {
   readonly snapshotOf: typeof snapshotOf
   readonly initialState: typeof initialState
   readonly owesPower: typeof owesPower
-  /** How the views of a Proxmox cluster are judged. */
+  /** The functions that evaluate the views of a Proxmox cluster. */
   readonly cluster: ClusterCore
 }
 
@@ -30,12 +30,12 @@ const realCluster: ClusterCore = { judgeCluster, peersOf, watchStops, goneCleanl
 
 export const realCore: Core = { decide, stepUpdates, apply, snapshotOf, initialState, owesPower, cluster: realCluster }
 
-/** Bugs that an engine could make around a perfect core: mutants of the harness itself. */
+/** Bugs that an engine could have even with a correct core. They are injected into the harness itself. */
 export type EngineFlaws = {
-  /** Commands leave before the transaction that records them is on disk. */
+  /** Commands are sent before the transaction that records them is on disk. */
   readonly sendsBeforeCommit?: boolean
-  /** With the disk full the ON is refused as well. */
+  /** On a full disk the ON is refused too. */
   readonly onNeedsCommit?: boolean
-  /** What is announced goes to the alerts' inbox in a transaction of its own, after that of the decision. */
+  /** Alerts are written to the inbox in a separate transaction after the decision is committed. */
   readonly announcesAfterCommit?: boolean
 }

@@ -1,6 +1,6 @@
 import type { CrashPlan, CrashPoint, Fate } from './watch.ts'
 
-/** Deaths that wait for their moment. */
+/** Planned crashes that have not happened yet. */
 export class Crashes {
   #planned: { readonly plan: CrashPlan; left: number }[] = []
 
@@ -12,7 +12,7 @@ export class Crashes {
     this.#planned = []
   }
 
-  /** The fate of a process that dies at this passage of the point; undefined where it lives on. */
+  /** Returns what happens to the process if it crashes at this point, or undefined if it keeps running. */
   at(point: CrashPoint): Fate | undefined {
     for (const crash of this.#planned) {
       if (crash.plan.point !== point) continue

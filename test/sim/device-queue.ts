@@ -9,24 +9,24 @@ const LATENCY_MS = 150
 const TIMEOUT_MS = 5_000
 const STEP_MS = 100
 
-/** What a device queue needs of the process around it. */
+/** The services that a device queue needs from its process. */
 export type Around = {
   readonly mishaps: Mishaps
   now(): At
   /** Runs `run` after `ms`, unless the process dies. */
   after(ms: number, run: () => void): void
-  /** Runs `run` after `ms`, come what may: what was sent was sent. */
+  /** Runs `run` after `ms` even if the process dies, because a sent command cannot be recalled. */
   afterAnyway(ms: number, run: () => void): void
   deliver(input: Input): void
   sent(command: Command): void
   operation(id: string): PowerOperation | undefined
-  /** How much later than it was taken the answer to a routine look is handed over. */
+  /** The delay between a routine poll and the delivery of its result. */
   readonly pollDelayMs: number
 }
 
 type Job = { readonly command?: Command }
 
-/** Engine and driver for one device: one message at a time, each ending in a result. */
+/** Simulates the engine and the driver for one device. It handles one message at a time, and each yields a result. */
 export class DeviceQueue {
   readonly #name: string
   readonly #backend: Backend
@@ -141,13 +141,13 @@ export class DeviceQueue {
     })
   }
 
-  /** Whether the operation behind an OFF under way still wants it. */
+  /** Reports whether the operation that sent an OFF still wants it. */
   #isWanted({ id, intent: operationId, leg }: Command): boolean {
     const operation = this.#around.operation(operationId)
     return operation?.aborted === undefined && operation?.legs[leg]?.command === id && operation.barrier === 'all-off'
   }
 
-  /** As a fence agent that takes its time, and can be ended. */
+  /** Switches like a slow fence agent, which can be aborted. */
   #turnSlowly(command: Command, on: boolean, leftMs: number): void {
     if (!on && !this.#isWanted(command)) {
       return this.#answer(command, 0, { outcome: 'ambiguous', code: 'aborted', sentence: 'It was ended.' })

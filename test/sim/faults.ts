@@ -22,13 +22,13 @@ export type Fault =
   | { readonly kind: 'slow-rounds'; readonly atS: number; readonly forS: number; readonly delayS: number }
   | { readonly kind: 'slow-looks'; readonly atS: number; readonly delayS: number }
 
-/** What a reload changes. `original` takes all of it back. */
+/** The change that a reload makes. `original` reverts all changes. */
 export type Reload = 'dry-run' | 'swap-mapping' | 'drop-host' | 'move-outlet' | 'original'
 
-/** A random night: how the site is set up, and what goes wrong in it. */
+/** A random night, which consists of the site's setup and a list of faults. */
 export type Night = {
   readonly timers: boolean
-  /** The hosts are nodes of a Proxmox cluster that is asked. */
+  /** Whether the hosts are nodes of a Proxmox cluster that the watchdog polls. */
   readonly cluster?: boolean
   readonly onWedged: 'alert' | 'cycle'
   readonly lengthS: number

@@ -2,7 +2,9 @@ import type { AlertUpdate, Incoming } from '../../src/core/alert-catalog/types.t
 
 export type Arrived = { readonly trueMs: number; readonly incoming: Incoming }
 
-/** The alerts' inbox as the disk has it. What a full disk did not take is owed to it, and lost with the process. */
+/**
+ * The alert inbox as stored on disk. Writes that fail on a full disk stay pending, and are lost if the process dies.
+ */
 export class Inbox {
   #rows: Arrived[] = []
   #owed: Arrived[] = []
@@ -26,7 +28,7 @@ export class Inbox {
     this.#rows = []
   }
 
-  /** What was reported about an alert, oldest first. */
+  /** Returns the updates of an alert, oldest first. */
   of(name: string, subject?: string): AlertUpdate[] {
     return this.#rows.flatMap(({ incoming }) => {
       if (incoming.kind !== 'alert' || incoming.labels.alertname !== name) return []
@@ -34,7 +36,7 @@ export class Inbox {
     })
   }
 
-  /** `firing`, `resolved`, `notice`, in their order. */
+  /** Returns the statuses of an alert in order, such as `firing resolved`. */
   story(name: string, subject?: string): string {
     return this.of(name, subject)
       .map(({ status }) => status)
@@ -45,7 +47,7 @@ export class Inbox {
     return this.of(name, subject).at(-1)?.status === 'firing'
   }
 
-  /** The codes of what was noted about a host or device. */
+  /** Returns the codes of the notes about a host or device. */
   notes(about: string): string[] {
     return this.#rows.flatMap(({ incoming }) =>
       incoming.kind === 'note' && (incoming.host === about || incoming.device === about) ? [incoming.code] : [],

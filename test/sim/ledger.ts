@@ -8,32 +8,34 @@ export type Heard = {
   /** Monotonic time at which the newest answered probe was sent. */
   lifeAtMs: number
   userlandAtMs: number
-  /** Rounds in a row in which everything that could prove life was not responding, or only the kernel answered. */
+  /** The numbers of consecutive rounds in which no probe got a reply, and in which only the kernel replied. */
   missedRounds: number
   kernelRounds: number
-  /** Since when it has not been healthy: 0 where its last round was. */
+  /** The time since which the host has been unhealthy, or 0 if its last round was healthy. */
   unwellSinceMs: number
-  /** Since when it counts as dead; 0 where it does not. */
+  /** The time since which the host counts as dead, or 0 if it does not. */
   deadSinceMs: number
   healthySinceMs: number
-  /** Not known to live: dead, wedged or unknown. */
+  /** Whether the host is dead, wedged or unknown. */
   lost: boolean
-  /** Its name was unknown to the name service in the last round. */
+  /** Whether the host's name failed to resolve in the last round. */
   nameless: boolean
-  /** Every look since its last round or probe: when sent, and whether life was in it. */
+  /** When the latest round or extra probe was sent, and whether it found the host alive. */
   lastLookAtMs: number
   lastLookAlive: boolean
 }
 
-/** What the core was fed about the hosts, kept independently of it. All times are the process's monotonic ones. */
+/**
+ * An independent record of the observations that the core was given. All times are on the process's monotonic clock.
+ */
 export class Ledger {
   heard = new Map<string, Heard>()
   startedAtMs = 0
   graceFromMs = 0
   referencesSaid: boolean | undefined
-  /** Since when too many hosts of a cluster were not alive. */
+  /** The time since which too many hosts of each cluster have not been alive. */
   stormSinceMs = new Map<string, number>()
-  /** When the process last was known to run. */
+  /** When the process was last known to be running. */
   #lastInput: At | undefined
 
   start(now: At): void {
@@ -59,7 +61,10 @@ export class Ledger {
     if (input.kind === 'probed') this.#look(input.evidence, policy)
   }
 
-  /** Like the core it notes the time only now and then: by that much a shorter gap is one, too. */
+  /**
+   * Detects a suspension. Like the core, it records the time only periodically, so a slightly shorter gap can count
+   * too.
+   */
   #notice(limitMs: number, now: At): void {
     const last = this.#lastInput ?? now
     const monoGap = now.monoMs - last.monoMs
@@ -106,7 +111,7 @@ export class Ledger {
       if (proves === 'userland') heard.userlandAtMs = Math.max(heard.userlandAtMs, sentAt.monoMs)
     }
     const sentAtMs = (answers[0] as Evidence).sentAt.monoMs
-    // A slow round may come in after a look that was asked later.
+    // The result of a slow round can arrive after that of a later probe.
     if (sentAtMs < heard.lastLookAtMs) return
     heard.lastLookAtMs = sentAtMs
     heard.lastLookAlive = alive
@@ -128,7 +133,7 @@ export class Ledger {
       const broken = answers.length === 0 || answers.some(({ says }) => says === 'probe-broken')
       heard.missedRounds = life || broken ? 0 : heard.missedRounds + 1
       heard.kernelRounds = life && !userland && !broken ? heard.kernelRounds + 1 : 0
-      // Silence and a kernel without its userland count after some rounds; being unable to ask counts at once.
+      // Missing replies and a hung userland count after several rounds, but a broken probe counts immediately.
       if (broken && !life) heard.lost = true
       else if (userland || (life && broken)) heard.lost = false
       else if (Math.max(heard.missedRounds, heard.kernelRounds) >= policy.failureThreshold) heard.lost = true
@@ -140,7 +145,10 @@ export class Ledger {
     this.#storms(policy, nowMs)
   }
 
-  /** Hosts whose last round was not one of life; `off` are those that are off on purpose. A single misspelt name is none. */
+  /**
+   * Returns the hosts that were not alive in the last round, except those that are `off` on purpose. A single host with
+   * a misspelt name does not count.
+   */
   notAlive(policy: Policy, cluster: string, off: (host: HostPolicy) => boolean): string[] {
     const names = policy.hosts
       .filter((host) => host.cluster === cluster && this.#isUnresponsive(host.name) && !off(host))

@@ -7,28 +7,28 @@ import type { Simulation } from './simulation.ts'
 
 const by = 'a person in the morning'
 
-/** Ends every fault, lets a person do what the alerts ask of one, and demands that everything comes to its good end. */
+/** Ends every fault, does what the alerts ask of an operator, and checks that everything recovers. */
 export function healAndDemand(sim: Simulation, setup: Setup, safety: Safety): void {
   sim.resume()
   healWorld(sim, setup)
   if (sim.stopping) sim.crash()
   if (!sim.running) sim.start()
   sim.reload(setup.policy)
-  // A look at each device shows a person what is left to be done.
+  // Wait for a poll of each device, which shows the operator what is left to do.
   sim.runFor(2 * setup.policy.deviceCheckMs)
   restore(sim, setup, safety)
   const onBoundMs = setup.policy.offHoldMs + 5 * MINUTE
   if (!sim.runUntilTrue(() => outletsOff(sim).length === 0, onBoundMs)) {
     safety.fail(`${outletsOff(sim).join(', ')} still off ${onBoundMs / SECOND} s after everything was healed`)
   }
-  // Whatever was in flight at dawn has ended; a person looks at what it left.
+  // Let the operations in flight finish, so that the operator can clean up after them.
   sim.runFor(2 * MINUTE)
   restore(sim, setup, safety)
   const recoverMs = setup.policy.stormCanaryAfterMs + 8 * (setup.policy.offHoldMs + setup.policy.bootGraceMs)
   if (!sim.runUntilTrue(() => owed(sim).length === 0, recoverMs)) safety.fail(`in the end: ${owed(sim).join('; ')}`)
   sim.runFor(3 * MINUTE)
   if (owed(sim).length > 0) safety.fail(`it did not last: ${owed(sim).join('; ')}`)
-  // What flapped keeps firing until it has been quiet for ten minutes.
+  // An alert that flapped keeps firing until its condition has been absent for ten minutes.
   if (!sim.runUntilTrue(() => safety.alerts.firing.size === 0, 12 * MINUTE)) {
     safety.fail(`all is healthy, and still fires: ${[...safety.alerts.firing.values()].map(summaryOf).join('; ')}`)
   }
@@ -49,7 +49,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
     act(sim.world, { kind: 'strip-online', strip: spec.name })
     const strip = findStrip(sim.world, spec.name)
     for (const { strip: name, outlet, on, by: cause } of lastSwitchings(sim)) {
-      // What we turned off is ours to turn on; the rest is a person's.
+      // The watchdog must turn on what it turned off. A person turns on all other outlets.
       if (name === spec.name && !on && cause !== 'command' && strip !== undefined) {
         act(sim.world, { kind: 'person-switches', strip: name, outlet, on: true })
       }
@@ -64,7 +64,7 @@ function healWorld(sim: Simulation, setup: Setup): void {
     if (host.state !== 'hung' && host.state !== 'wedged') continue
     const mapped = setup.policy.hosts.some(({ name, levels }) => name === host.name && levels.length > 0)
     const guarded = host.name === 'nas' || host.state === 'wedged' || keptDown(sim, host.name)
-    // One host of the cluster stays dead, to be recovered without a storm.
+    // One host per cluster stays dead, so that it can be recovered without a storm.
     if (mapped && !guarded && !unresponsive.has(host.cluster)) unresponsive.add(host.cluster)
     else act(sim.world, { kind: 'heal', host: host.name })
   }
@@ -77,7 +77,7 @@ function lastSwitchings(sim: Simulation) {
   return last.values()
 }
 
-/** What a person does who has read the alerts: ends every order, clears every lock. */
+/** Acts as an operator who has read the alerts: ends every request and clears every lockout. */
 function restore(sim: Simulation, setup: Setup, safety: Safety): void {
   sim.order({ by, order: 'resume', target: '*' })
   for (const { device, identityOk } of Object.values(sim.state.devicesNow)) {

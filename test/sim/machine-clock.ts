@@ -1,12 +1,12 @@
 import type { At } from '../../src/core/time.ts'
 
-/** The clocks of the machine that the watchdog runs on, over the world's true time. */
+/** The clocks of the watchdog's machine, derived from the world's true time. */
 export class MachineClock {
   #boot = 1
   #bootId = 'boot-1'
   #bootedAtMs = 0
   #suspendedMs = 0
-  /** What the wall clock shows beyond true time. */
+  /** The offset of the wall clock from true time. */
   wallOffsetMs: number
 
   constructor(wallStartMs: number) {
@@ -21,7 +21,7 @@ export class MachineClock {
     }
   }
 
-  /** True time of a moment of this boot's monotonic clock. */
+  /** Converts an instant on this boot's monotonic clock to true time. */
   trueMs(at: At): number {
     return at.monoMs + this.#bootedAtMs + this.#suspendedMs
   }
@@ -34,7 +34,7 @@ export class MachineClock {
     this.#suspendedMs = 0
   }
 
-  /** A suspend that the monotonic clock does not count. */
+  /** Records a suspension that the monotonic clock does not count. */
   slept(ms: number): void {
     this.#suspendedMs += ms
   }

@@ -1,16 +1,16 @@
 import type { CommandOp } from '../../src/core/state/features/power.ts'
 
 /**
- * What may go wrong with one message to a device.
- * - `lost`: it never arrives; the caller sees a time-out.
- * - `late`: a time-out, and it takes effect `ms` after it was sent.
- * - `slow`: it takes effect, and is answered, only `ms` after it was sent; ended before that it never does.
- * - `doubled`: it works, and takes effect once more `ms` after it was sent.
- * - `not-applied`: acknowledged, even read back as wished, and nothing moved.
- * - `unread`: it worked, but the read-back says nothing.
- * - `misread`: a reading says off, whatever is.
- * - `refused`: the device says no.
- * - `other-identity`: another device answers this once.
+ * The ways in which one message to a device can go wrong.
+ * - `lost`: it never arrives, and the caller sees a timeout.
+ * - `late`: the caller sees a timeout, and it takes effect `ms` after it was sent.
+ * - `slow`: it takes effect and is acknowledged `ms` after it was sent, unless it is aborted before.
+ * - `doubled`: it works, and takes effect again `ms` after it was sent.
+ * - `not-applied`: it is acknowledged and read back as requested, but the relay does not move.
+ * - `unread`: it works, but the state cannot be read back.
+ * - `misread`: the reading is off, regardless of the real state.
+ * - `refused`: the device rejects it.
+ * - `other-identity`: a different device responds this one time.
  */
 export type MishapKind =
   | 'lost'
@@ -28,9 +28,9 @@ export type Mishap = {
   readonly op: CommandOp
   readonly device?: string
   readonly ms?: number
-  /** So many messages of this kind pass unharmed before. */
+  /** The number of matching messages that pass unharmed first. */
   readonly skip?: number
-  /** How many are hit; default 1. */
+  /** The number of messages that are affected. The default is 1. */
   readonly times?: number
 }
 

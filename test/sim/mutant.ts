@@ -1,6 +1,6 @@
 import type { EngineFlaws } from './core.ts'
 
-/** A bug that somebody could make, as replacements in the files of `src/core`, or one of the engine around it. */
+/** A plausible bug, given either as replacements in the files of `src/core` or as a flaw of the engine. */
 export type Mutant = {
   readonly name: string
   readonly edits?: readonly Edit[]

@@ -9,10 +9,10 @@ import type { Under } from './scenarios/scenario.ts'
 import { SCENARIOS } from './scenarios/scenarios.ts'
 
 const NIGHTS = 300
-/** The same nights each time. */
+/** The seed is fixed, so that every run uses the same nights. */
 const SEED = 20250601
 
-/** The story or night that distinguishes the mutant from the real core; undefined where none does. */
+/** Returns the story or night that detects the mutant, or undefined if none does. */
 function killerOf(mutant: Mutant, under: Under): string | undefined {
   for (const { name, run } of likelyFirst(SCENARIOS, mutant)) {
     const broken = failureOf(() => run(under))
@@ -25,7 +25,7 @@ function killerOf(mutant: Mutant, under: Under): string | undefined {
   return out.failed ? 'a random night' : undefined
 }
 
-/** The core itself lives through all of them in scenarios.test.ts: here it is enough that a copy does as it does. */
+/** scenarios.test.ts runs every scenario with the real core, so a sample is enough to check the copy. */
 const A_FEW = SCENARIOS.filter((_scenario, index) => index % 8 === 0)
 
 test('an unmodified copy of the core passes the scenarios', async () => {

@@ -7,7 +7,10 @@ import { edit, type Mutant } from './mutant.ts'
 const ON = 'operations/turning-on.ts'
 const OFF = 'operations/turning-off.ts'
 
-/** Kept: each must be killed by a story or a random night. One that no longer applies fails as well. */
+/**
+ * Each of these mutants must be detected by a story or a random night. A mutant that no longer applies fails the test
+ * too.
+ */
 const KEPT: readonly Mutant[] = [
   { name: 'a command is sent before the commit', flaws: { sendsBeforeCommit: true }, first: 'a hung host' },
   { name: 'ON needs a commit', flaws: { onNeedsCommit: true }, first: 'on a full disk no' },
@@ -225,7 +228,7 @@ const KEPT: readonly Mutant[] = [
     edits: edit('evidence/observe.ts', 'if (monoGap > limit || wallGap > limit) {', 'if (draft === undefined) {'),
     first: 'a suspended process discards its',
   },
-  // Bugs that were made, or nearly.
+  // The following bugs really occurred, or nearly did.
   {
     name: 'the last cycle of the budget is refused half way',
     edits: edit(
@@ -342,7 +345,7 @@ const KEPT: readonly Mutant[] = [
   },
 ]
 
-/** The stories of guards that are not called after them. */
+/** The stories of the guards whose story names do not start with the guard's code. */
 const STORY_OF: Partial<Record<GuardCode, string>> = {
   'cycle-limit': 'five cycles',
   'protected-outlet': 'a protected outlet',
@@ -350,7 +353,10 @@ const STORY_OF: Partial<Record<GuardCode, string>> = {
   'store-unavailable': 'on a full disk no cycle starts',
 }
 
-/** Each guard that never refuses. `dry-run` of the whole list: no guard is without its story. Those about other instances are in pair/. */
+/**
+ * One mutant per guard, in which that guard never refuses. This ensures that every guard has a story. The guards about
+ * other instances are covered in pair/.
+ */
 const GUARDLESS: readonly Mutant[] = CODES.map((code) => ({
   name: `no guard ${code}`,
   edits: edit(

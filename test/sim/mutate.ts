@@ -14,8 +14,9 @@ export async function mutate(mutant: Mutant): Promise<Core> {
 }
 
 /**
- * The same for any module, by its path from this folder. Only the edited files and those that depend on them are copied,
- * into one bundle. The others are shared with the real program, so V8 need not compile and optimise them again.
+ * Returns any module, by its path from this folder, with one bug in it. Only the edited files and their dependents are
+ * copied into a bundle. The other files are shared with the real program, so V8 need not compile and optimise them
+ * again.
  */
 export async function mutateModule<Module>({ name, edits = [] }: Mutant, entry: string): Promise<Module> {
   const edited = new Map<string, string>()
@@ -78,7 +79,10 @@ export function likelyFirst<Story extends { readonly name: string }>(
   return [...likely, ...stories.filter((story) => !likely.includes(story))]
 }
 
-/** Why a run fails; undefined where it passes. A mutant that names something that is gone proves nothing, and throws. */
+/**
+ * Returns the reason why a run fails, or undefined if it passes. A ReferenceError is rethrown, because a mutant that
+ * refers to a removed name proves nothing.
+ */
 export function failureOf(run: () => unknown): string | undefined {
   try {
     run()

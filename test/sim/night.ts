@@ -7,7 +7,10 @@ import { Safety } from './safety.ts'
 import { hastySite, mapping, ref, type Setup, WALL_START } from './setup.ts'
 import { Simulation } from './simulation.ts'
 
-/** Lives through a night of faults, then heals the world and demands that all ends well. Throws a `Violation`. */
+/**
+ * Simulates a night of faults, then heals the world and checks that everything recovers. Throws a `Violation`
+ * otherwise.
+ */
 export function liveThrough(night: Night, core: Core = realCore, flaws: EngineFlaws = {}): Simulation {
   const site = hastySite({ onWedged: night.onWedged }, night.timers)
   const setup = night.cluster === true ? withCluster(site) : site

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { arbitraryNight } from './arbitrary-night.ts'
 import { liveThrough } from './night.ts'
 
-/** More by `SIM_RUNS=50000 SIM_SEED=7 npm test`; a failure prints the seed and the shrunken night. */
+/** Run more with `SIM_RUNS=50000 SIM_SEED=7 npm test`. A failure prints the seed and the shrunk night. */
 const RUNS = Number(process.env.SIM_RUNS ?? 1_200)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 

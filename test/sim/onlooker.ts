@@ -3,7 +3,7 @@ import { findHost, findOutlet, type World } from '../../src/lab/world/index.ts'
 import { storyOf } from './story.ts'
 import type { TimedEvent } from './watch.ts'
 
-/** What somebody sees who stands beside the site and hears what the watchdog reports. */
+/** Gives tests a view of the simulated world and of the events that the watchdog reports. */
 export class Onlooker {
   readonly world: World
   readonly events: TimedEvent[] = []

@@ -5,7 +5,7 @@ import type { Policy } from '../../src/core/state/policy.ts'
 import type { At } from '../../src/core/time.ts'
 import { findHost, type Look, look, lookAtGateway, type World } from '../../src/lab/world/index.ts'
 
-/** A probe (or all of a host's, or all there are) that says what is not so. */
+/** A false result for one probe, for all probes of a host, or for all probes. */
 export type Lie = {
   readonly host?: string
   readonly channel?: string
@@ -15,7 +15,7 @@ export type Lie = {
 
 const SILENCE: Look = { says: 'silence', proves: 'none' }
 
-/** What the probes of one round, or of a look outside the rounds, bring back. */
+/** Returns the probe results of one round, or of an extra probe between rounds. */
 export function probe(
   world: World,
   policy: Policy,
@@ -40,7 +40,7 @@ export function probe(
   return evidence
 }
 
-/** Made once, as the daemon makes them. */
+/** The names are computed once, as in the daemon. */
 const referencesOf = memoized(({ references }: Policy) => references.map(({ name }) => `${REFERENCE}${name}`))
 
 function evidenceOf(

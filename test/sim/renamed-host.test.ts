@@ -10,7 +10,7 @@ test('a host that is renamed while its outlet is off keeps its boot grace under 
   sim.act({ kind: 'hang', host: 'pve1' })
   expect(sim.runUntilTrue(() => !sim.isOn('strip', 0), 5 * MINUTE)).toBe(true)
   sim.runFor(MINUTE)
-  // The world knows no node1, so it does not respond: as a server that takes its time to boot does.
+  // The world has no node1, so that host does not respond, just like a server that is still booting.
   const hosts = setup.policy.hosts.map((host) => (host.name === 'pve1' ? { ...host, name: 'node1' } : host))
   sim.reload({ ...setup.policy, hosts })
   expect(sim.runUntilTrue(() => sim.isOn('strip', 0), 11 * MINUTE)).toBe(true)

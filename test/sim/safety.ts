@@ -16,17 +16,17 @@ import { Ledger } from './ledger.ts'
 import { PROBE_MS, type Simulation } from './simulation.ts'
 import type { Fate, Watch } from './watch.ts'
 
-/** A rule that must never be broken was broken. The message gives the rule and the story before it. */
+/** A safety rule was broken. The message names the rule and lists the preceding events. */
 export class Violation extends Error {}
 
 type Event = { readonly reading: Reading; readonly monoMs: number; readonly by: 'look' | Command['op'] }
 
-/** What is known of one operation from outside. */
+/** What an outside observer knows about one operation. */
 type Operation = {
   readonly target: string
   readonly refs: readonly string[]
   readonly seenAtMs: number
-  /** Monotonic time at which each outlet's OFF was first put on the wire. */
+  /** The monotonic time at which each outlet's OFF was first sent. */
   readonly offSentMs: Map<string, number>
   readonly identifiedMs: Map<string, number>
   turningOnMs?: number
@@ -35,23 +35,23 @@ type Operation = {
 }
 
 const MAX_DECISIONS_PER_SECOND = 80
-/** A power operation that asks two levels of unresponsive devices who they are is no hold yet. */
+/** An operation may take this long to identify two levels of unresponsive devices before it counts as a hold. */
 const MAX_CHECK_MS = 60_000
 
-/** Safety: checked at every step, from what was delivered and sent, not from what the core thinks of it. */
+/** Checks safety at every step, based on the inputs and commands rather than on the core's own state. */
 export class Safety implements Watch {
   readonly ledger = new Ledger()
   readonly alerts: AlertSafety
-  /** Outlets that an operator had us turn off for good: with the state lost they look like a person's doing. */
+  /** Outlets that an operator had turned off indefinitely. After a loss of state they look manually switched. */
   readonly orderedOff = new Set<string>()
   readonly #sim: Simulation
   readonly #operations = new Map<string, Operation>()
   readonly #readings = new Map<string, Event>()
-  /** Those of them that were answers to commands. */
+  /** The readings that came from responses to commands. */
   readonly #answers = new Map<string, Event>()
   readonly #identities = new Map<string, string>()
   readonly #pins = new Map<string, string>()
-  /** True times of recovery's cycles since the budget was last cleared. */
+  /** The true times of recovery cycles since the budget was last cleared. */
   readonly #cycles = new Map<string, number[]>()
   readonly #heldReportedMs = new Map<string, number>()
   readonly #operationEndedMs = new Map<string, number>()
@@ -59,7 +59,7 @@ export class Safety implements Watch {
   /** When a dead host last was in a power operation, or off on request. */
   readonly #excusedMs = new Map<string, number>()
   #bootId = ''
-  /** When it last was in dry-run, where nothing is owed. */
+  /** When the watchdog was last in dry-run, in which it need not act. */
   #dryUntilMs = 0
 
   constructor(sim: Simulation) {
@@ -80,12 +80,12 @@ export class Safety implements Watch {
     this.#operationEndedMs.clear()
     this.#excusedMs.clear()
     this.#dryUntilMs = 0
-    // Within one boot the monotonic clock runs on from process to process.
+    // Within one boot the monotonic clock continues from one process to the next.
     const sameBoot = this.#bootId === now.bootId
     this.#bootId = now.bootId
     if (!sameBoot) this.#readings.clear()
     this.#answers.clear()
-    // What was never on disk, and its number, is forgotten with the process.
+    // An operation that never reached the disk is lost with the process, and its id may be reused.
     for (const id of this.#operations.keys())
       if (this.#sim.durable.intents[id] === undefined) this.#operations.delete(id)
     for (const operation of this.#operations.values()) {
@@ -165,7 +165,7 @@ export class Safety implements Watch {
     this.#holdIsReported(after, now)
   }
 
-  /** On the wire: only what is on disk may be here. */
+  /** Checks a command as it is sent. It must already be on disk. */
   sent(command: Command, now: At): void {
     this.alerts.sent(command)
     const tracked = this.#operations.get(command.intent)
@@ -236,7 +236,7 @@ export class Safety implements Watch {
 
   #allOff(operation: PowerOperation, tracked: Operation): void {
     for (const { ref, offConfirmedAt } of operation.legs) {
-      // Confirmed before the machine itself restarted.
+      // This OFF was confirmed before the machine rebooted.
       if (offConfirmedAt !== undefined && offConfirmedAt.bootId !== this.#bootId) continue
       const key = outletKey(ref)
       const seen = this.#readings.get(key)
@@ -341,7 +341,7 @@ export class Safety implements Watch {
 
   #notInStorm(what: string, host: HostPolicy, after: State, now: At): void {
     const { policy } = this.#sim
-    // Whose silence is explained: in somebody's hands, given up, shut down in good order, or without power.
+    // A host is expected not to respond if it was taken over, given up, shut down cleanly, or has no power.
     const isTaken = (name: string) =>
       Object.values(after.claims).some(({ target, goal, purpose }) => {
         const isAbout = target === name || target === '*'
@@ -360,7 +360,7 @@ export class Safety implements Watch {
     const count = policy.hosts.filter(({ cluster }) => cluster === host.cluster).length
     if (names.length <= Math.max(1, Math.floor((count - 1) / 2))) return
     const since = this.ledger.stormSinceMs.get(host.cluster) ?? now.monoMs
-    // The storm may have begun in the core's eyes up to the first missed round before ours.
+    // The core may date the storm up to one round earlier than this check does.
     if (now.monoMs - since < policy.stormCanaryAfterMs - policy.intervalMs)
       this.fail(`${what} in a storm (${names.join(', ')})`)
   }

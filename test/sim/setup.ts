@@ -14,9 +14,9 @@ export const SLOWEST_MS = 15 * SECOND
 export type Setup = {
   readonly world: WorldSpec
   readonly policy: Policy
-  /** Devices that are a host's own BMC: device name to host. Every other device is the world's strip of that name. */
+  /** Maps the name of each BMC to its host. Every other device is the world's strip with that name. */
   readonly bmcs: Readonly<Record<string, string>>
-  /** The Proxmox cluster whose nodes are asked, and how often. */
+  /** The Proxmox cluster whose nodes are polled, and the poll interval. */
   readonly peers?: { readonly cluster: string; readonly pollMs: number }
 }
 
@@ -59,7 +59,7 @@ export function device(
   return { name, driver: 'simulated', slowestCommandMs: SLOWEST_MS, outlets: known }
 }
 
-/** The documented defaults. */
+/** Returns a policy with the documented defaults. */
 export function policyOf(
   hosts: readonly HostPolicy[],
   devices: readonly DevicePolicy[],
@@ -98,8 +98,8 @@ export function threeHosts(over: Partial<Policy> = {}, hostOver: Partial<HostPol
 }
 
 /**
- * Everything at once: two plain hosts, one on two supplies of two strips, one whose first level is dead wood and whose
- * BMC is the fallback, a host that is only watched, and a NAS on a protected outlet.
+ * Returns a site with every kind of host: two plain ones, one with two supplies on two strips, one whose first level
+ * does not work and whose BMC is the fallback, one that is only monitored, and a NAS on a protected outlet.
  */
 export function fullSite(over: Partial<Policy> = {}, hostOver: Partial<HostPolicy> = {}, timers = true): Setup {
   return {
@@ -144,7 +144,7 @@ export function fullSite(over: Partial<Policy> = {}, hostOver: Partial<HostPolic
   }
 }
 
-/** The same site with short times, so that a random night of an hour holds many stories. */
+/** Returns the full site with short durations, so that a lot can happen in a random night of one hour. */
 export function hastySite(over: Partial<Policy> = {}, timers = true): Setup {
   const quick = { offHoldMs: 60 * SECOND, bootGraceMs: 150 * SECOND }
   return fullSite(

@@ -8,6 +8,6 @@ export type SimulationOptions = {
   readonly core?: Core
   readonly flaws?: EngineFlaws
   readonly watch?: (simulation: Simulation) => Watch
-  /** Keeps no story: for measuring. */
+  /** Whether to skip recording events, for benchmarks. */
   readonly quiet?: boolean
 }

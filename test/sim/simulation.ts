@@ -24,7 +24,7 @@ import type { Answer, CrashPoint, Fate, Watch } from './watch.ts'
 export const PROBE_MS = 300
 const STOP_DEADLINE_MS = 90_000
 
-/** The engine's loop around a core, with the world of the lab in place of networks and devices, on virtual time. */
+/** Runs the engine's loop around a core in virtual time, with the lab's world in place of networks and devices. */
 export class Simulation extends Onlooker {
   readonly setup: Setup
   readonly clock = new MachineClock(WALL_START)
@@ -32,10 +32,10 @@ export class Simulation extends Onlooker {
   readonly answers: Answer[] = []
   readonly lies: Lie[] = []
   readonly peerLies: PeerLie[] = []
-  /** The running process's eyes on the Proxmox cluster, where the site has one. */
+  /** The current process's reader of the Proxmox cluster, if the site has one. */
   reader: ClusterReader | undefined
   readonly crashes = new Crashes()
-  /** What has reached the alerts' inbox on the disk. */
+  /** The alert inbox as stored on disk. */
   readonly inbox = new Inbox()
   /** Counts decisions. */
   readonly meter = new BusyMeter()
@@ -43,7 +43,7 @@ export class Simulation extends Onlooker {
   durable: Snapshot = EMPTY_SNAPSHOT
   crumbs: FoundBreadcrumb[] = []
   diskFull = false
-  /** Looks outside the rounds bring back nothing. */
+  /** Whether extra probes between rounds return no result. */
   dropProbes = false
   roundDelayMs = PROBE_MS
   pollDelayMs = 0
@@ -59,7 +59,7 @@ export class Simulation extends Onlooker {
   #wake = 0
   #storeOk = true
   #pause: { readonly fromMs: number; readonly untilMs: number; readonly counted: boolean } | undefined
-  /** What has to wait until the process goes on. */
+  /** The callbacks that wait for the paused process to resume. */
   #held: { readonly process: number; readonly run: () => void }[] = []
   #stopping = false
   #reloads = 0
@@ -118,7 +118,7 @@ export class Simulation extends Onlooker {
     if (this.reader !== undefined) this.#soon(0, () => this.#readCluster())
   }
 
-  /** The process dies at once; with `fate` it is started again by its supervisor. */
+  /** Kills the process immediately. If `fate` is given, its supervisor restarts it. */
   crash(fate?: Fate): void {
     if (this.#state === undefined) return
     this.resume()
@@ -136,7 +136,7 @@ export class Simulation extends Onlooker {
     })
   }
 
-  /** SIGTERM: it may turn on first what it owes, within its deadline; then it is started again. */
+  /** Sends SIGTERM. The process may send its pending ONs within its deadline, and is then restarted. */
   stop(fate?: Fate): void {
     if (this.#state === undefined || this.#stopping) return
     this.#stopping = true
@@ -150,7 +150,7 @@ export class Simulation extends Onlooker {
     this.#soon(200, end)
   }
 
-  /** The process stands still; `counted`: its monotonic clock runs on meanwhile. */
+  /** Suspends the process. With `counted`, its monotonic clock keeps running. */
   pause(ms: number, counted: boolean): void {
     if (this.#pause !== undefined || this.#state === undefined) return
     const pause = { fromMs: this.nowMs, untilMs: this.nowMs + ms, counted }
@@ -160,7 +160,7 @@ export class Simulation extends Onlooker {
     })
   }
 
-  /** Ends the standstill, if there is one. */
+  /** Resumes the process if it is suspended. */
   resume(): void {
     if (this.#pause?.counted === false) this.clock.slept(this.nowMs - this.#pause.fromMs)
     this.#pause = undefined
@@ -193,7 +193,7 @@ export class Simulation extends Onlooker {
     this.deliver({ kind: 'configured', policy })
   }
 
-  /** Changes a row as no input would: what another part is yet to do, or what must never happen and still end well. */
+  /** Changes a row directly, to imitate another component or to create a state that no input can cause. */
   rewrite(change: Change): void {
     this.#state = this.#core.apply(this.state, [change])
     this.deliver({ kind: 'wake' })
@@ -203,7 +203,7 @@ export class Simulation extends Onlooker {
     this.mishaps.add(mishap)
   }
 
-  /** Does something at a point of virtual time, whatever the process does. */
+  /** Schedules a callback at a point of virtual time, independently of the process. */
   at(trueMs: number, run: () => void): void {
     this.#timeline.add(Math.max(trueMs, this.nowMs), 0, run)
   }
@@ -214,12 +214,12 @@ export class Simulation extends Onlooker {
 
   runUntil(endMs: number): void {
     while (this.step(endMs)) {
-      // Each step is one thing that happens.
+      // Each step runs one scheduled callback.
     }
     advanceTo(this.world, Math.max(endMs, this.nowMs))
   }
 
-  /** Runs until `done`, at most for `withinMs`; answers whether it came. */
+  /** Runs until `done`, for at most `withinMs`. Returns whether `done` holds. */
   runUntilTrue(done: () => boolean, withinMs: number): boolean {
     const endMs = this.nowMs + withinMs
     while (!done()) {

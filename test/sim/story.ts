@@ -1,7 +1,7 @@
 import type { World } from '../../src/lab/world/index.ts'
 import type { TimedEvent } from './watch.ts'
 
-/** What was reported, with the world's own switchings between: for people who look at a failure. */
+/** Formats the latest events together with the outlet switchings, to help diagnose a failure. */
 export function storyOf(world: World, events: readonly TimedEvent[], lines: number): string {
   const words = events.map(({ trueMs, code, sentence }) => ({ atMs: trueMs, text: `${code}: ${sentence}` }))
   const switched = world.switchings.map(({ atMs, strip, outlet, on, by }) => {

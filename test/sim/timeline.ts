@@ -1,11 +1,11 @@
 type Entry = { readonly atMs: number; readonly order: number; readonly process: number; readonly run: () => void }
 
-/** What is to happen, by virtual time; equal times keep their order. A binary heap. */
+/** A binary heap of callbacks, ordered by virtual time. Callbacks with equal times keep their order. */
 export class Timeline {
   readonly #heap: Entry[] = []
   #order = 0
 
-  /** `process` 0: the world's own doing. Otherwise it is void once that process has died. */
+  /** Schedules a callback that is dropped if its process dies. Process 0 stands for the world, which never dies. */
   add(atMs: number, process: number, run: () => void): void {
     const heap = this.#heap
     const entry = { atMs, order: this.#order++, process, run }

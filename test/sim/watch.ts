@@ -2,15 +2,15 @@ import type { Command } from '../../src/core/state/features/power.ts'
 import type { Decision, Effect, Event, Input, State } from '../../src/core/state/types.ts'
 import type { At } from '../../src/core/time.ts'
 
-/** Where in the life of a decision the process dies. */
+/** The point in the handling of a decision at which the process crashes. */
 export type CrashPoint = 'before-commit' | 'after-commit' | 'after-send' | 'before-result'
-/** Dies at the `nth` passage (from 0) of this point that has to do with a command. */
+/** A crash at the `nth` time (from 0) that a command passes this point. */
 export type CrashPlan = { readonly point: CrashPoint; readonly nth: number; readonly fate: Fate }
-/** How the machine and its state look when the process is back. */
+/** The state of the machine and its store when the process comes back. */
 export type Fate = {
   readonly downMs: number
   readonly reboots?: boolean
-  /** The wall clock after it, as an offset to the right one. */
+  /** The error of the wall clock after the restart. */
   readonly wallErrorMs?: number
   readonly storeLost?: boolean
 }
@@ -18,11 +18,11 @@ export type Fate = {
 export type TimedEvent = Event & { readonly trueMs: number }
 export type Answer = Extract<Effect, { kind: 'answer' }>
 
-/** What looks over the simulation's shoulder. Every part may throw. */
+/** An observer of the simulation. Any of its methods may throw. */
 export interface Watch {
   event?(input: Input, now: At): void
   decided?(before: State, decision: Decision, after: State, input: Input, now: At): void
-  /** A message is on the wire. */
+  /** Called when a command is sent. */
   sent?(command: Command, now: At): void
   started?(now: At, fate: Fate | undefined): void
   died?(now: At): void

@@ -10,8 +10,8 @@ const SUBJECT_ALT_NAME = '2.5.29.17'
 const DAY_MS = 86_400_000
 
 /**
- * A new self-signed certificate (X.509 v3, RFC 5280) for one IPv4 address, valid for two days. Made here because Node
- * has no call for it and not every machine has openssl. Proxmox VE's own are RSA; EC is quicker to make.
+ * Creates a self-signed certificate (X.509 v3, RFC 5280) for one IPv4 address, valid for two days. Node has no API for
+ * this, and not every machine has openssl. Proxmox VE uses RSA, but EC keys are quicker to generate.
  */
 export function selfSigned(
   name: string,
@@ -57,7 +57,7 @@ function der(tag: number, ...contents: readonly Buffer[]): Buffer {
 
 const sequence = (...contents: readonly Buffer[]) => der(0x30, ...contents)
 
-/** Of a positive number whose first byte that is not 0 is below 0x80. */
+/** Encodes a positive integer whose first non-zero byte is below 0x80. */
 function integer(value: number): Buffer {
   const bytes = Buffer.alloc(4)
   bytes.writeUInt32BE(value)

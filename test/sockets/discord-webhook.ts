@@ -8,7 +8,7 @@ import type { SendOutcome, SendRequest } from '../../src/ports/notifier.ts'
 
 export const never = new AbortController().signal
 
-/** A webhook on a real socket, and a channel that posts to it. `now` is the clock of both ends. */
+/** Opens a webhook on a real socket, and a channel that posts to it. Both use `now` as their clock. */
 export async function openWebhook(options: DiscordOptions = {}, settings: Record<string, unknown> = {}) {
   let now = 1000
   const clock = () => now
@@ -32,7 +32,7 @@ export async function openWebhook(options: DiscordOptions = {}, settings: Record
 
 export type WebhookBench = Awaited<ReturnType<typeof openWebhook>>
 
-/** The refusal that an outcome is, which never holds the token. */
+/** Returns the outcome as a refusal. Throws if it is a success or contains the token. */
 export function refusalIn(outcome: SendOutcome) {
   if (outcome.ok) throw new Error('a refusal was expected')
   if (JSON.stringify(outcome).includes('hunter2')) throw new Error('the outcome holds the token')

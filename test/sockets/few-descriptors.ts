@@ -1,4 +1,5 @@
-// Run by a test under a low limit of open files: probes more targets than it has descriptors for, prints the answers.
+// A test runs this with a low limit of open files. It probes more targets than it has descriptors, and prints the
+// results.
 import { tcp } from '../../src/probes/tcp.ts'
 
 const probe = await tcp.create()

@@ -3,15 +3,15 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import type { KeyPair } from './certificate.ts'
 
-/** A listener on loopback for one test. `close` also ends what is still connected. */
+/** A listener on loopback for one test. `close` also ends open connections. */
 export type Listener = { readonly port: number; close(): Promise<void> }
 
-/** Accepts, and does with each connection as given. */
+/** Starts a TCP listener that passes each connection to `act`. */
 export async function listener(act: (socket: Socket) => void, host = '127.0.0.1'): Promise<Listener> {
   return started(createServer(keeping(act)), host)
 }
 
-/** The same behind TLS. */
+/** Starts a TLS listener that passes each connection to `act`. */
 export async function tlsListener(act: (socket: Socket) => void, key: KeyPair): Promise<Listener> {
   return started(createTlsServer({ key: key.key, cert: key.cert }, act), '127.0.0.1')
 }
@@ -46,7 +46,7 @@ function started(server: ReturnType<typeof createServer>, host: string): Promise
   })
 }
 
-/** A port of loopback where nobody listens. */
+/** Returns a loopback port on which nothing listens. */
 export async function closedPort(): Promise<number> {
   const { port, close } = await listener(() => {})
   await close()
@@ -54,8 +54,8 @@ export async function closedPort(): Promise<number> {
 }
 
 /**
- * A port whose connections are never answered, as those of a host that vanished: a listening socket with a full queue,
- * kept by a program that never accepts. Needs no privileges.
+ * Returns a port that never answers connections, like a host that has vanished. It is a listening socket with a full
+ * queue, held by a program that never accepts. It needs no privileges.
  */
 export async function blackhole(): Promise<Listener> {
   const server = createServer()
@@ -66,7 +66,7 @@ export async function blackhole(): Promise<Listener> {
   await new Promise((resolve) => holder.once('spawn', resolve))
   await new Promise((resolve) => server.close(resolve))
   const fillers: Socket[] = []
-  // The queue of a backlog of 1 takes two; the third's own handshake stays unanswered, which is what is wanted.
+  // A backlog of 1 queues two connections. The handshake of the third stays unanswered, as intended.
   for (let i = 0; i < 3; i += 1) {
     const filler = connect({ port, host: '127.0.0.1' })
     filler.on('error', () => {})

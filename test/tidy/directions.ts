@@ -1,6 +1,9 @@
 import { posix } from 'node:path'
 
-/** Folders of `src` that are no adapters. Every other one is: what a new integration adds is held to the rules unasked. */
+/**
+ * The folders of `src` that are not adapters. Every other folder is one, so the rules apply to new integrations
+ * automatically.
+ */
 const INNER = new Set([
   'core',
   'ports',
@@ -16,9 +19,9 @@ const INNER = new Set([
   'http-client',
   'main.ts',
 ])
-/** Their subfolders are adapters of their own. */
+/** Each subfolder of these folders is a separate adapter. */
 const FAMILIES = new Set(['power-devices', 'notify'])
-/** What adapters may share, besides core and ports. */
+/** The modules that adapters may share, besides core and ports. */
 const LEAVES = [
   'config/saved-text.ts',
   'config/secret.ts',
@@ -49,7 +52,7 @@ export function importsOf(source: string): string[] {
   return patterns.flatMap((pattern) => [...code.matchAll(pattern)].map((match) => match[1] as string))
 }
 
-/** Why `path` (`src/...`, not a test) may not import `specifier`; undefined where it may. */
+/** Returns the reason why `path` (a non-test file in `src/`) may not import `specifier`, or undefined if it may. */
 export function forbidden(path: string, specifier: string): string | undefined {
   const own = path.slice('src/'.length)
   const from = part(own)
@@ -110,12 +113,14 @@ function forbiddenPackage(from: string, specifier: string): string | undefined {
 function forbiddenForAdapter(from: string, to: string, target: string): string | undefined {
   if (['core', 'ports'].includes(to) || LEAVES.some((leaf) => target === leaf || target.startsWith(leaf)))
     return undefined
-  // What lies directly in a family's folder is its shared vocabulary.
+  // The files directly in a family's folder are shared by its adapters.
   if (from.startsWith(`${to}/`)) return undefined
   return isAdapter(to) ? 'adapters never import each other' : 'an adapter imports core, ports and leaves only'
 }
 
-/** `core`, `store`, `power-devices/kasa`, ...: the part of the program that a path from `src/` belongs to. */
+/**
+ * Returns the part of the program that a path in `src/` belongs to, such as `core`, `store` or `power-devices/kasa`.
+ */
 function part(path: string): string {
   const [first = '', second = '', ...rest] = path.split('/')
   return FAMILIES.has(first) && rest.length > 0 ? `${first}/${second}` : first

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url))
 
-/** The project's own files by their path from the root: in the repository, or new and not ignored. Undefined without git. */
+/** Returns the paths of the project's files that are tracked, or new and not ignored. Returns undefined without git. */
 export function ownFiles(): string[] | undefined {
   try {
     const args = ['-C', root, 'ls-files', '-z', '--cached', '--others', '--exclude-standard']
@@ -29,7 +29,7 @@ export function places(paths: readonly string[], pattern: RegExp): string[] {
   })
 }
 
-/** A file that is listed may have been removed without the repository knowing yet. */
+/** A file that git lists may have been deleted from the working tree. */
 function isFile(path: string): boolean {
   return statSync(join(root, path), { throwIfNoEntry: false })?.isFile() ?? false
 }

@@ -1,5 +1,6 @@
-// Three real watchdogs and three real members of etcd, each in a network namespace, and one strip. Hosts hang one after
-// the other while faults strike. chaos.test.ts runs this in namespaces of its own, and judges the last line.
+// Runs three real watchdogs and three real etcd members, each in a network namespace, with one strip. Hosts hang one
+// after another while faults are injected. chaos.test.ts runs this program in its own namespaces and checks the last
+// line of its output.
 
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,7 +23,7 @@ const say = (sentence: string) => console.error(`${(performance.now() / 1000).to
 const network = new Network()
 const site = await LabSite.open()
 const { lab } = site
-// What comes on again, a watchdog has turned on.
+// Without timers, an outlet can only come back on because a watchdog turned it on.
 await lab.act({ kind: 'set-timers', strip: 'strip', supported: false })
 site.configure((all) => ({
   ...all,
@@ -86,7 +87,7 @@ class Watchdog {
     const sinceMs = performance.now()
     const hadCut = lab.world.cuts.length === outages.length
     return () => {
-      // With its OFF about to leave, only its clocks can stop it: docs/pair.md, "What it cannot do".
+      // Only its clocks can stop a watchdog that is about to send an OFF. See "What it cannot do" in docs/pair.md.
       const { stdout } = this.daemon
       const isVerified = hadCut && stdout.lastIndexOf('outlets-off') >= stdout.lastIndexOf('cycle-begun')
       const lostMs = clocksStand && (isVerified || !this.owes) ? Math.floor(performance.now() - sinceMs) - 20 : 0
@@ -135,7 +136,9 @@ const leaders = new Set<number>()
 let deck: string[] = []
 let faults = 0
 
-/** The strip remembers only its last requests. A driver that repeats its OFF while that may still leave sends one. */
+/**
+ * Records new OFFs, because the strip keeps only its latest requests. Retries within the send window count as one OFF.
+ */
 function countOffs(): void {
   for (const { methods, arguments: given, child, realMs } of lab.strip('strip').queries()) {
     if (!methods.includes('set_relay_state') || !JSON.stringify(given).includes('"state":0')) continue
@@ -144,7 +147,7 @@ function countOffs(): void {
   }
 }
 
-/** OFFs that began while that of another process could still land at the same outlet. */
+/** Returns the OFFs that began while an OFF from another process could still reach the same outlet. */
 function twoHands(): number[][] {
   const calls = readFileSync(offFile, 'utf8')
     .trim()
@@ -158,8 +161,8 @@ function twoHands(): number[][] {
 }
 
 /**
- * As a supervisor and an operator would. A watchdog that has lost three rounds exits, and one that loses sight of another
- * host right after an OFF rightly doubts the outlet.
+ * Does the work of a supervisor and an operator: restarts watchdogs that exited after three lost rounds, and clears
+ * mappings that became suspect because another host was unreachable right after an OFF.
  */
 async function lookAfter(): Promise<void> {
   for (const watchdog of watchdogs) if (!watchdog.daemon.running) watchdog.start()
@@ -178,7 +181,10 @@ async function hangNext(): Promise<void> {
   await lab.act({ kind: 'hang', host })
 }
 
-/** Every kind comes once before any comes again. Most strike the leader, at once if it is about to cut. */
+/**
+ * Injects the next fault. Every kind occurs once before any repeats. Most faults hit the leader, immediately if it is
+ * about to cut power.
+ */
 async function strike(): Promise<void> {
   if (deck.length === 0) deck = Object.keys(FAULTS)
   const [name = ''] = deck.splice(Math.floor(random() * deck.length), 1)

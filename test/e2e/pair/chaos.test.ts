@@ -13,7 +13,7 @@ const RUNS = Array.from({ length: Math.ceil(FAULTS / MAX_FAULTS_PER_RUN) }, (_, 
   seed: SEED + index,
 }))
 const PROGRAM = fileURLToPath(new URL('./chaos-program.ts', import.meta.url))
-/** Whatever is started in there ends with the program. */
+/** Every process in these namespaces ends with the program. */
 const NAMESPACES = ['--net', '--pid', '--mount-proc', '--kill-child']
 
 function cannot(): string | undefined {

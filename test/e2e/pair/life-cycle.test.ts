@@ -40,7 +40,7 @@ async function open(context: TestContext, options?: Partial<LabOptions>, flags?:
   return { site, etcd, pair }
 }
 
-/** A webhook that notes `SENDER EVENT ALERT` of all that it gets. */
+/** Opens a webhook that records `SENDER EVENT ALERT` for everything that it receives. */
 async function openChannel({ onTestFinished }: TestContext, address: string) {
   const heard: string[] = []
   const server = createServer(async (request, response) => {

@@ -5,7 +5,7 @@ import { peer } from '../../peers/find-peer.ts'
 
 export type Place = { readonly address: string; readonly enter: readonly string[] }
 
-/** The lab's hosts and strip: on loopback of the router's namespace, and routed from there. */
+/** The addresses of the lab's hosts and strip. They are on the loopback interface of the router's namespace. */
 export const LAB = '127.128.0.0/9'
 const ROUTE_LOOPBACK = '/proc/sys/net/ipv4/conf/all/route_localnet'
 
@@ -15,7 +15,7 @@ function ip(commands: readonly string[], enter: readonly string[] = []): void {
   execFileSync(program, given, { input: commands.join('\n') })
 }
 
-/** Makes this process's network namespace, which must be a new one, a router between further namespaces. */
+/** Turns this process's network namespace, which must be a new one, into a router between other namespaces. */
 export class Network {
   #places = 0
 
@@ -27,7 +27,7 @@ export class Network {
     for (const file of ['/proc/sys/net/ipv4/ip_forward', ROUTE_LOOPBACK]) writeFileSync(file, '1')
   }
 
-  /** A machine. It goes with this process. */
+  /** Adds a namespace that acts as one machine. It is removed when this process exits. */
   async add(): Promise<Place> {
     this.#places += 1
     const [link, net] = [`to${this.#places}`, `10.78.${this.#places}`]
@@ -44,14 +44,14 @@ export class Network {
     return { address: `${net}.2`, enter }
   }
 
-  /** Drops all packets in one direction. Answers how to mend that. */
+  /** Drops all packets in one direction. Returns a function that undoes this. */
   drop(from: readonly string[], to: readonly string[]): () => void {
     const rules = from.flatMap((one) => to.map((other) => `from ${one} to ${other} blackhole`))
     ip(rules.map((rule) => `rule add ${rule}`))
     return () => ip(rules.map((rule) => `rule del ${rule}`))
   }
 
-  /** The same in both directions. */
+  /** Drops all packets in both directions. Returns a function that undoes this. */
   split(one: readonly string[], other: readonly string[]): () => void {
     const [there, back] = [this.drop(one, other), this.drop(other, one)]
     return () => {

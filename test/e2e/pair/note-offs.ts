@@ -1,4 +1,4 @@
-// Loaded into a watchdog before its own code. The strip cannot say who sent an OFF, so each is noted in OFF_FILE.
+// Preloaded into a watchdog to log each OFF to OFF_FILE, because the strip cannot tell which process sent it.
 import { appendFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { KasaDevice } from '../../../src/power-devices/kasa/device.ts'

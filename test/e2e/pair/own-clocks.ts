@@ -1,5 +1,5 @@
-// Loaded into a watchdog before its own code: gives it the clocks of another machine. CLOCK_FILE holds by how many
-// milliseconds they are ahead. Lowering that while the process is stopped makes them stand still, as in a paused VM.
+// Preloaded into a watchdog to give it the clocks of another machine. CLOCK_FILE holds their offset in milliseconds.
+// Lowering the offset while the process is stopped makes the clocks stand still, as in a paused VM.
 import { readFileSync } from 'node:fs'
 
 const real = { wall: Date.now, mono: process.hrtime.bigint, performance: performance.now.bind(performance) }

@@ -6,7 +6,9 @@ import { DaemonProcess } from '../site/daemon-process.ts'
 import type { Configuration, LabSite } from '../site/lab-site.ts'
 import { until } from '../site/until.ts'
 
-/** Several real watchdogs on one lab. Each has the site's configuration, and a directory and an address of its own. */
+/**
+ * Several real watchdogs on one lab. They share the site's configuration, but each has its own directory and address.
+ */
 export class PairSite {
   readonly leaseMs: number
   readonly #site: LabSite
@@ -19,7 +21,7 @@ export class PairSite {
     this.leaseMs = leaseMs
   }
 
-  /** Writes the configuration of `wd1`, `wd2` ... */
+  /** Writes the configuration of the instance with this number (`wd1`, `wd2` and so on). */
   configure(number: number, change = (configuration: Configuration): object => configuration) {
     const site = this.#site
     const name = `wd${number}`
@@ -48,7 +50,7 @@ export class PairSite {
     return daemon
   }
 
-  /** Starts an instance, and waits until it knows who leads and sees every host up. */
+  /** Starts an instance, and waits until it knows the leader and sees every host up. */
   async join(...given: Parameters<PairSite['start']>): Promise<DaemonProcess> {
     const daemon = this.start(...given)
     await daemon.logs('host-up')
@@ -74,7 +76,7 @@ export class PairSite {
     return leader
   }
 
-  /** Of all that were ever started. */
+  /** The output of all instances that were ever started. */
   get output(): string {
     return this.#daemons.map(({ output }) => output).join('\n')
   }

@@ -13,7 +13,7 @@ import { PATIENCE_MS, until } from './until.ts'
 
 export const TOKEN = 'hook-token-of-the-test'
 
-/** An alert as it stands in a message that arrived. */
+/** An alert as it appears in a delivered message. */
 export type Arrived = {
   readonly status: string
   readonly labels: Readonly<Record<string, string>>
@@ -29,7 +29,9 @@ export type Arrival = {
   readonly alerts: readonly Arrived[]
 }
 
-/** A watchdog without hosts: hooks, one channel that is a receiver of ours, and what else a test configures. */
+/**
+ * A watchdog without hosts. It has hooks, one channel that delivers to the test, and whatever else the test configures.
+ */
 export class AlertSite {
   readonly directory: string
   readonly stateDirectory: string
@@ -66,7 +68,7 @@ export class AlertSite {
     return `${this.sink.url}/hook`
   }
 
-  /** Writes a secret beside the configuration and answers how to refer to it. */
+  /** Writes a secret file beside the configuration, and returns a reference to it. */
   secret(name: string, value: string): { readonly file: string } {
     const file = join(this.directory, name)
     writeFileSync(file, `${value}\n`, { mode: 0o600 })
@@ -92,7 +94,7 @@ export class AlertSite {
     return daemon
   }
 
-  /** Kills what runs, waits until everybody has noticed, and starts it again. */
+  /** Kills the running daemons, waits until their peers have noticed, and starts a new one. */
   async restart(noticed: () => Promise<unknown> = () => sleep(3_000)): Promise<DaemonProcess> {
     for (const daemon of this.#daemons) await daemon.kill()
     await noticed()
@@ -130,7 +132,7 @@ export class AlertSite {
     })
   }
 
-  /** What arrived, in its order, each message once. */
+  /** Returns the delivered messages in order, without duplicates. */
   arrivals(): Arrival[] {
     return [...this.manners.deliveries.values()].map(({ payload }) => payload as unknown as Arrival)
   }
@@ -153,14 +155,14 @@ function refused(error: NodeJS.ErrnoException): boolean {
   throw error
 }
 
-/** A site that is gone with its test. */
+/** Opens a site that is closed when the test ends. */
 export async function openAlertSite({ onTestFinished }: TestContext, more?: object): Promise<AlertSite> {
   const site = await AlertSite.open(more)
   onTestFinished(() => site.close())
   return site
 }
 
-/** A payload of Alertmanager, version 4. */
+/** Builds an Alertmanager webhook payload of version 4. */
 export function fromAlertmanager(alerts: readonly object[], status = 'firing'): object {
   return {
     version: '4',

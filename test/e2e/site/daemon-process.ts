@@ -7,14 +7,14 @@ import { PROGRAM } from '../../faces/program.ts'
 import { PATIENCE_MS, until } from './until.ts'
 
 export type DaemonOptions = {
-  /** Instead of the one of this checkout. */
+  /** The program to run instead of the one in this checkout. */
   readonly program?: string
   readonly env?: NodeJS.ProcessEnv
-  /** What is run instead of the program itself; gets the program's command line as its last arguments. */
+  /** A command that wraps the program. It gets the program's command line as its last arguments. */
   readonly wrapper?: readonly string[]
-  /** It runs in a mount namespace of its own: its files are reached through it. */
+  /** Whether the daemon has its own mount namespace, so that its files must be accessed through /proc. */
   readonly ownMounts?: boolean
-  /** Instead of `run` with the site's configuration. */
+  /** The arguments to use instead of `run` with the site's configuration. */
   readonly arguments?: readonly string[]
 }
 
@@ -23,16 +23,16 @@ export type Exit = { readonly code: number | null; readonly signal: NodeJS.Signa
 
 type Place = { readonly address: string; readonly stateDirectory: string; readonly configurationFile: string }
 
-/** Those that would outlive a test run that is cut short. */
+/** The running daemons, which must be killed if the test run is interrupted. */
 const alive = new Set<ChildProcess>()
 process.on('exit', () => {
   for (const child of alive) child.kill('SIGKILL')
 })
 
-/** The real program as a real process: `proxmox-watchdog run`. */
+/** Runs `proxmox-watchdog run` as a separate process. */
 export class DaemonProcess {
   readonly exited: Promise<Exit>
-  /** As it is seen from here. */
+  /** The path of the state directory as the test process sees it. */
   readonly stateDirectory: string
   readonly #place: Place
   readonly #child: ChildProcess
@@ -92,7 +92,7 @@ export class DaemonProcess {
     await this.exited
   }
 
-  /** Everything that it has said. */
+  /** The standard output followed by the standard error. */
   get output(): string {
     return this.#stdout + this.#stderr
   }
@@ -102,12 +102,12 @@ export class DaemonProcess {
     return this.exited
   }
 
-  /** Over TCP, as anybody may. */
+  /** Sends an unauthenticated request over TCP. */
   get(path: string): Promise<Answer> {
     return call({ host: this.#place.address, port: 8000, path })
   }
 
-  /** Over the socket, as the command line does. */
+  /** Sends a request over the control socket, as the CLI does. */
   ask(method: 'GET' | 'POST', path: string, body?: object): Promise<Answer> {
     return call({ socketPath: join(this.stateDirectory, 'control.sock'), method, path }, body)
   }
@@ -129,7 +129,7 @@ export class DaemonProcess {
     return (await this.events()).map(({ code }) => code)
   }
 
-  /** Waits until a status is so. One that cannot be had yet counts as not so. */
+  /** Waits until the status satisfies the condition. A failed request counts as not satisfied. */
   async sees(isSo: (status: Status) => boolean, what: string, withinMs = PATIENCE_MS): Promise<Status> {
     let last: Status | undefined
     await this.#until(
@@ -143,7 +143,7 @@ export class DaemonProcess {
     return last as Status
   }
 
-  /** Waits until something was reported, and answers the newest such event. */
+  /** Waits for a matching event, and returns the newest one. */
   async reports(code: string, isSo: (event: Event) => boolean = () => true, withinMs = PATIENCE_MS): Promise<Event> {
     let found: Event | undefined
     await this.#until(
@@ -157,20 +157,20 @@ export class DaemonProcess {
     return found as Event
   }
 
-  /** Waits until something was reported so many times. */
+  /** Waits until an event has been reported the given number of times. */
   async reportsTimes(code: string, times: number): Promise<void> {
     const isSo = async () => (await this.codes()).filter((reported) => reported === code).length >= times
     await this.#until(isSo, `${times} events ${code}`, PATIENCE_MS)
   }
 
-  /** Waits until something stands in its log: also what cannot be stored. */
+  /** Waits until the log contains the text. This also works for events that cannot be stored. */
   async logs(text: string | RegExp, withinMs = PATIENCE_MS): Promise<void> {
     const isSo = () => (typeof text === 'string' ? this.#stdout.includes(text) : text.test(this.#stdout))
     await this.#until(async () => isSo(), `the log line ${text}`, withinMs)
   }
 
   async #until(isSo: () => Promise<boolean>, what: string, withinMs: number): Promise<void> {
-    // The daemon logs its events, so a test that wants to interrupt a step learns of that step at once.
+    // The daemon logs its events, so watching the log lets a test interrupt a step as soon as it begins.
     const logged = () => this.#stdout.length
     const come = await until(async () => !this.running || (await isSo().catch(() => false)), withinMs, logged)
     if (this.running && come) return

@@ -6,8 +6,8 @@ import type { DebianHost, HostOptions, HostState } from '../../peers/debian-host
 import { bootProxmoxHost } from '../../peers/updates/proxmox-host.ts'
 
 /**
- * A real Debian as the inside of a node of the lab. The node reboots and hangs when the Debian does, the Debian loses
- * power with the node's outlet, and the lab's HA takes the commands that `ha-manager` queues.
+ * Boots a real Debian as the operating system of a lab node. The node reboots and hangs when the Debian does, the
+ * Debian loses power with the node's outlet, and the lab's HA executes the commands that `ha-manager` queues.
  */
 export async function bootInsideNode(
   { onTestFinished }: TestContext,

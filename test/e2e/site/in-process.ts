@@ -7,7 +7,7 @@ import type { Clock } from '../../../src/ports/clock.ts'
 import type { LabSite } from './lab-site.ts'
 import { until } from './until.ts'
 
-/** The whole daemon within the test, for what a process of its own cannot be given: another clock. */
+/** Runs the whole daemon inside the test process, so that the test can give it another clock. */
 export class InProcess {
   readonly reported: Event[] = []
   readonly #started: Started
@@ -28,7 +28,7 @@ export class InProcess {
     return this.#started.daemon
   }
 
-  /** The newest of that code, or of one of these. */
+  /** Waits for an event with one of the given codes, and returns the newest one. */
   async reports(
     code: EventCode | readonly EventCode[],
     isSo: (reported: Event) => boolean = () => true,

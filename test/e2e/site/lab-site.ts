@@ -9,7 +9,7 @@ import type { WorldSpec } from '../../../src/lab/world/index.ts'
 import { type DaemonOptions, DaemonProcess } from './daemon-process.ts'
 import { slowness } from './slowness.ts'
 
-/** Three hosts on one strip, quick to boot; outlet 3 feeds nothing. Times are real ones. */
+/** Returns a lab with three quickly booting hosts on one strip. Outlet 3 is unused. Durations are in real time. */
 export function smallLab(): WorldSpec {
   const host = (name: string, outlet: number) => ({
     name,
@@ -23,11 +23,11 @@ export function smallLab(): WorldSpec {
   }
 }
 
-/** Short, since everything is on loopback; a probe has to end within an interval. */
+/** The interval can be short because everything is on loopback. A probe has to finish within it. */
 const INTERVAL_MS = 500
 export const HOLD_MS = 1_500
 const PROBE_TIMEOUT_MS = 300
-/** After an OFF an ON is believed only once the slowest command is over, which this makes some 10 s. */
+/** After an OFF, an ON is trusted only once the slowest command has ended. With this timeout that takes about 10 s. */
 const STRIP_TIMEOUT_MS = 300
 
 type Section = Record<string, unknown>
@@ -37,7 +37,7 @@ export type Configuration = Record<string, unknown> & {
   readonly recovery: Section
 }
 
-/** A lab on real sockets with a directory for a daemon beside it. */
+/** A lab on real sockets, and a directory for a daemon that watches it. */
 export class LabSite {
   readonly lab: Lab
   readonly directory: string
@@ -45,7 +45,7 @@ export class LabSite {
   readonly configurationFile: string
   readonly passwordFile: string
   readonly #slowness: number
-  /** Where the daemon serves HTTP. */
+  /** The address on which the daemon serves HTTP. */
   readonly address: string
   readonly #daemons: DaemonProcess[] = []
 
@@ -69,12 +69,12 @@ export class LabSite {
     return site
   }
 
-  /** A time of a machine that is not busy, as long as this one needs for the same. */
+  /** Scales a duration that suits an idle machine to the speed of this one. */
   here(ms: number): number {
     return Math.round(ms * this.#slowness)
   }
 
-  /** What a daemon needs to watch this lab, in short real times. */
+  /** Returns a configuration for watching this lab, with short durations. */
   configuration(): Configuration {
     const { hosts, strips, gateway } = this.lab.state()
     const time = (ms: number) => `${this.here(ms)}ms`
@@ -115,7 +115,7 @@ export class LabSite {
     }
   }
 
-  /** Writes the configuration file, with `change` done to it. */
+  /** Writes the configuration file after applying `change` to it. */
   configure(change: (configuration: Configuration) => object = (configuration) => configuration): void {
     writeFileSync(this.configurationFile, stringify(change(this.configuration())))
   }
@@ -126,7 +126,7 @@ export class LabSite {
     return daemon
   }
 
-  /** A daemon that sees every host up and may act. */
+  /** Starts a daemon, and waits until it sees every host up and can reach the strip. */
   async startWatching(options: DaemonOptions = {}): Promise<DaemonProcess> {
     const daemon = this.start(options)
     await daemon.sees(() => true, 'its first round')
@@ -139,7 +139,7 @@ export class LabSite {
     return this.lab.state().strips[0]?.outlets[number]
   }
 
-  /** The marks of outlets that are owed an ON. */
+  /** Returns the breadcrumbs of the outlets that still have to be turned on. */
   marks(): string[] {
     const folder = join(this.stateDirectory, 'breadcrumbs')
     return existsSync(folder) ? readdirSync(folder) : []
@@ -152,7 +152,7 @@ export class LabSite {
   }
 }
 
-/** A site that is gone with its test. */
+/** Opens a site that is closed when the test ends. */
 export async function openSite({ onTestFinished }: TestContext, options?: Partial<LabOptions>): Promise<LabSite> {
   const site = await LabSite.open(options)
   onTestFinished(() => site.close())

@@ -2,7 +2,7 @@ import { expect } from 'vitest'
 import type { DaemonProcess } from './daemon-process.ts'
 import type { LabSite } from './lab-site.ts'
 
-/** The sequence of what was reported of one host, without what any other run might add. */
+/** Returns the codes of the events about one host, without those that vary from run to run. */
 export async function story(daemon: DaemonProcess, host: string): Promise<string[]> {
   const reported = await daemon.events('limit=1000')
   const quiet = new Set(['host-silent', 'refused', 'host-wedged', 'host-unknown'])

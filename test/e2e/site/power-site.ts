@@ -6,7 +6,7 @@ import type { LabSite } from './lab-site.ts'
 
 export const NODES = ['pve1', 'pve2', 'pve3', 'pve4']
 
-/** Where upsd is, and who may log in. */
+/** The address of upsd and the credentials for it. */
 export type UpsdPlace = {
   readonly server: string
   readonly port: number
@@ -20,7 +20,7 @@ function secret(site: LabSite, name: string, text: string) {
   return { file }
 }
 
-/** The entry of `proxmox` for the lab's cluster. */
+/** Returns the `proxmox` configuration entry for the lab's cluster. */
 export function labCluster(site: LabSite) {
   const nodes = site.lab.state().hosts.filter(({ name }) => NODES.includes(name))
   return {
@@ -32,7 +32,7 @@ export function labCluster(site: LabSite) {
   }
 }
 
-/** The four nodes hang on one UPS, go in two stages within seconds, and come back by their outlets. */
+/** Configures four nodes on one UPS that shut down in two stages within seconds and are restarted by their outlets. */
 export function configurePower(
   site: LabSite,
   { server, port, username, password }: UpsdPlace,

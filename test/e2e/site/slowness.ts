@@ -1,15 +1,18 @@
 import { slowness as slowerThan } from '../../../src/app/lab/pace.ts'
 
-/** What a Node that does nothing takes at most, in a run of all tests on a quick machine. */
+/** The longest time that an empty Node process takes on a fast machine while all tests are running. */
 const USUAL_MS = 200
 
-/** A lab's time must not run away from a machine that cannot follow; still, a quarter of an hour is to pass in a minute. */
+/**
+ * Reduces the pace of a lab on a slow machine, but by a factor of at most 4, so that long scenarios still finish
+ * quickly.
+ */
 export async function paceFor(wanted: number): Promise<number> {
   return wanted / Math.min(4, await slowness())
 }
 
 /**
- * The times that a test configures are multiplied by this: what answers within 300 ms on an idle machine needs seconds on
- * one whose cores are shared by twenty.
+ * Returns the factor by which tests multiply their timeouts. A response that takes 300 ms on an idle machine can take
+ * seconds on an overloaded one.
  */
 export const slowness = (): Promise<number> => slowerThan(USUAL_MS)

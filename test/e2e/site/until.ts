@@ -2,14 +2,13 @@ import { setTimeout } from 'node:timers/promises'
 
 const MIN_PAUSE_MS = 20
 const MAX_PAUSE_MS = 250
-/** Far longer than any one step takes on the slowest and busiest machine; only what fails waits for so long. */
+/** Much longer than any step takes on the slowest and busiest machine. Only a failing test waits this long. */
 export const PATIENCE_MS = 240_000
 
 /**
- * Resolves true as soon as it is so, false when `withinMs` have passed first.
- *
- * An asynchronous condition usually asks another process, which costs several milliseconds of CPU time, so its pauses
- * grow with the time waited. `progress` is cheap to read, and a change of its value ends such a pause.
+ * Resolves to true as soon as the condition holds, or to false after `withinMs`. An asynchronous condition usually
+ * queries another process, which costs several milliseconds of CPU time, so the pauses grow with the time waited.
+ * `progress` must be cheap to call. A change of its value ends the current pause.
  */
 export async function until(
   isSo: () => boolean | Promise<boolean>,

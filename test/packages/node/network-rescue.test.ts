@@ -110,7 +110,7 @@ describe.skipIf(noHost)('the network rescue with real ifupdown2', () => {
     expect(await addresses()).not.toContain('192.0.2.2')
   })
 
-  // A macvlan rests on its bridge as a VLAN does, and needs no 8021q in the kernel of the machine that runs the tests.
+  // A macvlan sits on its bridge as a VLAN does, and does not need 8021q in the kernel of the test machine.
   test('a VLAN on a bridge gets its address back, and one on a plain card is left alone', async () => {
     const stanza = (name: string, address: string) => `auto ${name}\niface ${name} inet static\n\taddress ${address}\n`
     node.write(

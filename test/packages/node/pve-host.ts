@@ -36,7 +36,7 @@ while read -r vmid event; do [ "$1" != -v ] || echo "$vmid: got QMP event: $even
 `,
   '/usr/bin/pvesh': '#!/bin/sh\nbasename "$3" >>/var/log/guests\n',
   '/usr/bin/pveversion': '#!/bin/sh\necho "pve-manager/8.4.1/2a5fa54a8503f96d (running kernel: $(uname -r))"\n',
-  // The table of pve-storage 9.1.7. It exits with 0 when a storage is offline.
+  // Prints the table of pve-storage 9.1.7, which exits with 0 even if a storage is offline.
   '/usr/sbin/pvesm': `#!/bin/sh
 [ "$*" = status ] || exit 255
 nas=$(cat /etc/nas-state)
@@ -49,7 +49,7 @@ printf '%-10s %10s %10s %15s %15s %15s %8s\\n' Name Type Status 'Total (KiB)' 'U
   '/var/lib/prometheus/node-exporter/.keep': '',
 }
 
-/** A Debian with real systemd, dpkg, sshd and ifupdown2 that passes for a Proxmox node, for the tests of one suite. */
+/** A Debian with real systemd, dpkg, sshd and ifupdown2 that imitates a Proxmox node for the tests of one suite. */
 export class PveHost {
   host!: DebianHost
   folder = ''
@@ -73,7 +73,7 @@ export class PveHost {
     writeFileSync(this.host.debian.path(path), content, { mode: String(content).startsWith('#!') ? 0o755 : 0o644 })
   }
 
-  /** By hand. Its timers are stopped, so that only the test runs it. */
+  /** Installs the package with dpkg and stops its timers, so that only the test runs it. */
   install(version = '1.0'): Promise<string> {
     this.write('/run/node.deb', buildNodeDeb(version, new Date('2025-01-01')))
     return this.must(`dpkg --install /run/node.deb; systemctl stop '${NAME}-*.timer'`)
@@ -88,7 +88,7 @@ export class PveHost {
     )
   }
 
-  /** What the package has logged since the last call, in the form of Proxmox's API. */
+  /** Returns what the package has logged since the last call, in the format of the Proxmox API. */
   journal(): Promise<string> {
     return this.must(`journalctl --sync; journalctl -q -b -t ${NAME} --cursor-file /run/cursor`)
   }

@@ -4,14 +4,15 @@ import type { AddressInfo } from 'node:net'
 import { selfSigned } from '../../sockets/certificate.ts'
 
 /**
- * What a visitor without a login gets from TrueNAS. nginx passes /api to the middleware, serves /ui itself, and redirects
- * the rest there (truenas/middleware 01b6743, nginx.conf.mako). /api/versions came with 25.04; REST is gone in 26.
+ * Imitates the responses of TrueNAS to a client without a login. nginx passes /api to the middleware, serves /ui
+ * itself, and redirects everything else to /ui (truenas/middleware 01b6743, nginx.conf.mako). /api/versions was added
+ * in 25.04, and REST was removed in 26.
  */
 export class TrueNas {
   version = 24
   /** Whether nginx no longer passes on the paths of the REST API. */
   redirectsRest = false
-  /** Whether the middleware runs, for each request to come. The last one stays. */
+  /** Whether the middleware runs, for each upcoming request. The last value applies to all later requests. */
   middleware = [true]
   port = 0
   readonly #server = createServer(selfSigned('truenas'), ({ url = '' }, response) => {

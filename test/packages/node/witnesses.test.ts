@@ -8,7 +8,7 @@ import { classifyReboot } from '../../../src/core/reboots/classify.ts'
 import { nodeFile } from '../../../src/ssh/node-files.ts'
 import { bootLinux, KERNEL_OPTIONS, makeInitramfs, missingQemu } from '../../peers/qemu.ts'
 
-/** Where QEMU's user network has our loopback. */
+/** The address of the local loopback interface in QEMU's user network. */
 const WATCHDOG = '10.0.2.2'
 const RAMOOPS =
   'memmap=1M$0x8000000 ramoops.mem_address=0x8000000 ramoops.mem_size=0x100000 ramoops.record_size=0x20000'

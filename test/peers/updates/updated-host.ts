@@ -35,7 +35,7 @@ export class UpdatedHost {
     return createHostUpdater('lab', { user: 'root', port, addresses: { pve1: address }, ...files, ...settings }, parts)
   }
 
-  /** Installs packages by hand, and leaves the repository empty. */
+  /** Installs packages with dpkg, and leaves the repository empty. */
   async has(...packages: readonly TestPackage[]): Promise<void> {
     this.repository.publish(...packages)
     this.repository.clear()
@@ -56,13 +56,13 @@ export class UpdatedHost {
     return answer.pending
   }
 
-  /** `done`, or why not. */
+  /** Performs the action, and returns `done` or the error message. */
   async act(action: HostAction): Promise<string> {
     const answer = await this.updater().act('pve1', action)
     return answer.ok ? 'done' : answer.sentence
   }
 
-  /** Returns the name of the unit. */
+  /** Starts an upgrade and returns the name of its unit. */
   async start(options: Partial<Upgrade> = {}): Promise<string> {
     const unit = options.unit ?? `upgrade-${++this.#units}`
     const defaults = { do: 'upgrade', unit, securityOnly: false, changedFiles: 'keep', deadlineMs: 600_000 } as const

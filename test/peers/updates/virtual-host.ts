@@ -8,7 +8,10 @@ import { makeKey } from '../debian-host.ts'
 import { debianKernel, KERNEL_OPTIONS, type Machine, makeInitramfs, rootOf, startQemu } from '../qemu.ts'
 import { NEW, OLD, STAND_INS } from './proxmox-host.ts'
 
-/** As Proxmox installs them: the first two with ZFS, on a partition that proxmox-boot-tool fills; the last by default. */
+/**
+ * The boot layouts that Proxmox installs. The first two are used with ZFS, on a partition that proxmox-boot-tool fills.
+ * The last is the default.
+ */
 export type Layout = 'systemd-boot' | 'grub-on-esp' | 'grub-on-lvm'
 
 const BOOTS_WITHIN_MS = 900_000
@@ -53,7 +56,7 @@ export class VirtualHost {
     this.ssh = { user: 'root', port, addresses: { pve1: '127.0.0.1' }, ...files }
   }
 
-  /** Leaves it running `OLD`, without having gone through its boot loader. */
+  /** Installs the system and boots `OLD` directly, bypassing the boot loader. */
   async install(): Promise<void> {
     mkdirSync(this.#path('root/boot'), { recursive: true })
     const [initramfs = ''] = [OLD, NEW].map((release) => this.#installKernel(release))
@@ -64,7 +67,7 @@ export class VirtualHost {
     await this.#start(['-kernel', debianKernel(), '-initrd', initramfs, '-append', KERNEL_OPTIONS], /Server listening/)
   }
 
-  /** Cuts the power, turns it on, and returns the kernel that booted. One that `hangs` never mounts a disk. */
+  /** Power-cycles the machine and returns the kernel that booted. With `hangs`, the kernel never mounts a disk. */
   async cycle(kernel: 'starts' | 'hangs' = 'starts'): Promise<string | undefined> {
     const booted = /booted (\S+)\s/
     const args = ['-smbios', `type=1,product=${kernel}`]

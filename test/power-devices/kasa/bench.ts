@@ -10,7 +10,10 @@ export const never = new AbortController().signal
 const PATIENCE_MS = 60_000
 const network = await claimNetwork()
 
-/** The driver against a P316M of the lab, unless `options` say otherwise. It never sleeps, and `clock` is its time. */
+/**
+ * Connects the driver to a P316M of the lab, unless `options` override that. The driver never sleeps, and reads the
+ * time from `clock`.
+ */
 export async function kasaBench(options: Partial<LabOptions> = {}, settings: object = {}) {
   process.env.BENCH_PASSWORD = LAB_CREDENTIALS.password
   const spec = { ...homeLab(), hosts: homeLab().hosts.slice(0, 1) }

@@ -10,7 +10,7 @@ import { AlertmanagerNotifier } from '../../../src/notify/alertmanager/notifier.
 const DAY = 24 * HOUR
 const AWAY: HttpFailure = { ok: false, code: 'unreachable', sentence: 'the connection failed', mayHaveArrived: false }
 
-/** An Alertmanager on virtual time, its clock as wrong as a test wants, and what its people receive. */
+/** An Alertmanager in virtual time with an adjustable clock error. It records the notifications that it sends. */
 class Server {
   readonly manners: AlertmanagerManners
   isAway = false
@@ -37,7 +37,7 @@ class Server {
     return { ok: true, status, text, headers: { date } }
   }
 
-  /** `firing: HostDown` for each notification: the alerts that it shows as firing, and those that it shows as over. */
+  /** One line per notification, such as `firing: HostDown`, listing its firing and resolved alerts. */
   get received(): readonly string[] {
     const names = (alerts: readonly { labels: Readonly<Record<string, string>> }[]) =>
       alerts.map(({ labels }) => labels.alertname).join(' ')
@@ -48,7 +48,7 @@ class Server {
   }
 }
 
-/** A watchdog whose one channel has two Alertmanagers that know nothing of each other. */
+/** A watchdog whose only channel has two unclustered Alertmanagers. */
 class Site {
   readonly clock: BenchClock
   readonly store: MemoryAlertStore
@@ -56,7 +56,7 @@ class Site {
   readonly #options: BenchOptions
   bench: AlertBench | undefined
 
-  /** `before`: the site whose state it goes on with. */
+  /** `before` is an earlier site whose state this one continues with. */
   constructor(policy: BenchOptions['policy'] = {}, before?: Site) {
     this.clock = before?.clock ?? new BenchClock()
     this.store = before?.store ?? new MemoryAlertStore()
@@ -263,7 +263,7 @@ describe('the receivers of an Alertmanager', () => {
         alertUpdate(labels.alertname ?? '', { labels, fingerprint, startsMs, source: 'alertmanager' }),
       )
     await site.take(...returned())
-    // What it has not heard of for a while it takes for resolved.
+    // Alertmanager resolves an alert that has not been pushed for a while.
     await site.take(...returned().map((update) => ({ ...update, status: 'resolved', endsMs: 0 }) as const))
     await site.pass(20 * MINUTE)
     expect(site.store.listIncidents({ limit: 9 })).toMatchObject([{ status: 'firing' }, { status: 'notice' }])

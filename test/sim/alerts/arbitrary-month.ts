@@ -6,7 +6,7 @@ const atMin = fc.integer({ min: 1, max: LENGTH_MIN - 1 })
 const host = fc.constantFrom('pve1', 'pve2', 'pve3')
 const channel = fc.constantFrom('chat', 'mail', 'siren')
 const severity = fc.constantFrom('info', 'warning', 'critical', 'emergency')
-/** Mostly short, sometimes for days. */
+/** Durations are mostly short, but sometimes last for days. */
 const forMin = fc.oneof(
   { weight: 5, arbitrary: fc.integer({ min: 0, max: 90 }) },
   { weight: 2, arbitrary: fc.integer({ min: 90, max: 2_000 }) },

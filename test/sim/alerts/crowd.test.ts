@@ -10,10 +10,10 @@ import { ProcessClock, VirtualTime } from './virtual-time.ts'
 
 const ALERTS = 10_000
 const RACKS = 500
-/** As ntfy has it: so many at once, then one in five seconds. */
+/** This is ntfy's rate limit: a burst, and then one message every five seconds. */
 const RATE = { burst: 60, refillMs: 5_000 }
 
-/** Counts what it is sent, and keeps nothing else. */
+/** A channel that only counts the messages that it receives. */
 class CountingChannel implements Notifier {
   readonly type = 'counting'
   readonly edits = false
@@ -42,7 +42,7 @@ class CountingChannel implements Notifier {
   async close(): Promise<void> {}
 }
 
-/** Falls while what waited for its group is put on its way. */
+/** Returns a count that falls as the alerts that waited for their group are queued. */
 function heldBy(alerts: AlertStore): number {
   const done = alerts.transact((rows) => rows.dueHeld(Number.MAX_SAFE_INTEGER, 1).map(({ id }) => id))
   return done.ok ? (done.value[0] ?? 0) : 0

@@ -4,10 +4,10 @@ import type { Site } from './site.ts'
 import type { Sources } from './sources.ts'
 
 const ALL = 1_000_000
-/** What is sent at most once of one firing, on each channel. */
+/** The events that are sent at most once per firing on each channel. */
 const ONCE = ['firing', 'resolved', 'notice']
 
-/** What is wrong after a month that ended healthy: nothing, or a list of sentences. */
+/** Returns the violations found after a month that ended with all faults healed. */
 export function judge(site: Site, sources: Sources): readonly string[] {
   return [
     ...site.internalErrors.map((sentence) => `internal error: ${sentence}`),
@@ -31,7 +31,7 @@ function unfinished({ store }: Site): string[] {
   return wrong
 }
 
-/** Every alert that was acknowledged was sent to somebody, is a dead letter, or was muted, and that is written down. */
+/** Checks that every acknowledged alert was delivered, became a dead letter, or is recorded as muted. */
 function lost({ store, arrivals }: Site, sources: Sources): string[] {
   const incidents = new Map<string, Incident[]>()
   for (const incident of store.listIncidents({ limit: ALL })) {
@@ -62,7 +62,7 @@ function isExcused(store: Site['store'], incident: Incident): boolean {
   return story.ok && story.value.some(({ kind }) => kind === 'muted')
 }
 
-/** On no channel does anything fire after it was over. */
+/** Checks that no channel shows an alert as firing after its resolution. */
 function disordered(arrivals: readonly Arrival[]): string[] {
   const over = new Set<string>()
   const wrong: string[] = []
@@ -74,7 +74,7 @@ function disordered(arrivals: readonly Arrival[]): string[] {
   return wrong
 }
 
-/** No channel is sent twice what it surely has. */
+/** Checks that no message is sent again after its delivery was recorded. */
 function doubled(arrivals: readonly Arrival[]): string[] {
   const sure = new Set<string>()
   const wrong: string[] = []

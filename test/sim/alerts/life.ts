@@ -1,6 +1,6 @@
 import type { CrashPoint } from './month.ts'
 
-/** One process, from its start to its end. A crash is planned for the n-th time that it comes by a point. */
+/** The lifetime of one process. A crash can be planned for the nth time that the process passes a crash point. */
 export class Life {
   alive = true
   #plan: { readonly point: CrashPoint; after: number } | undefined
@@ -18,7 +18,7 @@ export class Life {
     this.#plan = undefined
   }
 
-  /** Answers whether the process ends here. */
+  /** Reports whether the process crashes at this point. */
   endsAt(point: CrashPoint): boolean {
     if (!this.alive || this.#plan?.point !== point) return false
     this.#plan.after -= 1

@@ -4,12 +4,12 @@ import type { Happening, Month } from './month.ts'
 import { MINUTE, Site } from './site.ts'
 import { Sources } from './sources.ts'
 
-/** After the month nothing fails for so long: what is on its way must arrive or expire by then. */
+/** The fault-free period after the month, within which every pending message must be delivered or expire. */
 const HEALED_MS = 14 * 24 * 60 * MINUTE
 
 export type Lived = { readonly site: Site; readonly sources: Sources; readonly wrong: readonly string[] }
 
-/** Lives through a month, heals the world, and reports what went wrong. */
+/** Simulates a month, heals all faults, and returns the violations. */
 export async function liveMonth(month: Month, open: () => AlertStore): Promise<Lived> {
   const site = new Site(month, open)
   const sources = new Sources(site)

@@ -1,6 +1,9 @@
 import type { AlertSeverity } from '../../../src/core/alert-catalog/types.ts'
 
-/** How a channel fares for a while. `part`: it takes one alert of a message and then fails. `lost`: it takes it and says nothing. */
+/**
+ * The temporary failure modes of a channel. With `part` it accepts one alert of a message and then fails. With `lost`
+ * it accepts the message but the response is lost.
+ */
 export const MOODS = [
   'unreachable',
   'rate-limited',
@@ -14,7 +17,7 @@ export const MOODS = [
 ] as const
 export type Mood = (typeof MOODS)[number]
 
-/** Where a process ends: around a commit, or around the arrival of a message. */
+/** The points at which a process can crash: before or after a commit, or before or after a message arrives. */
 export type CrashPoint = 'before-commit' | 'after-commit' | 'before-arrival' | 'after-arrival'
 
 /** Everything that happens in a month, as data. Times are minutes of virtual time. */
@@ -27,9 +30,9 @@ export type Happening =
       readonly source: 'own' | 'alertmanager'
       readonly severity: AlertSeverity
       readonly forMin: number
-      /** It gets louder after so long. */
+      /** The minutes after which the severity increases. */
       readonly louderAfterMin?: number
-      /** Its source says the same again every so often. */
+      /** The interval in minutes at which the source repeats the alert. */
       readonly everyMin?: number
     }
   | {
@@ -61,7 +64,7 @@ export type Happening =
   | { readonly kind: 'disk-full'; readonly atMin: number; readonly forMin: number }
   | { readonly kind: 'reload'; readonly atMin: number; readonly without: string }
 
-/** How the site is set up, and what happens. */
+/** The configuration of the site and the events of the month. */
 export type Month = {
   readonly quietHours: boolean
   readonly groupWaitS: number
@@ -69,7 +72,7 @@ export type Month = {
   readonly inhibits: boolean
   readonly untilAcknowledged: boolean
   readonly lengthMin: number
-  /** All happens in the first part of the month, so that much comes together: 10 for a tenth of it. */
+  /** Compresses all events into the start of the month so that they overlap. A value of 10 means the first tenth. */
   readonly squeeze: number
   readonly happenings: readonly Happening[]
 }

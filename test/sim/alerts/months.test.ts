@@ -5,9 +5,11 @@ import { alertsInMemory, alertsOn } from '../../../src/store/alerts/samples.ts'
 import { arbitraryMonth } from './arbitrary-month.ts'
 import { liveMonth } from './live-month.ts'
 
-/** More by `SIM_RUNS=2000 SIM_SEED=7 npm test -- test/sim/alerts`; a failure prints the seed and the shrunken month. */
+/**
+ * Run more with `SIM_RUNS=2000 SIM_SEED=7 npm test -- test/sim/alerts`. A failure prints the seed and the shrunk month.
+ */
 const RUNS = Number(process.env.SIM_RUNS ?? 40)
-/** On the real rows, which take longer. */
+/** Fewer months run with the real store, because it is slower. */
 const REAL_RUNS = Math.ceil(RUNS / 5)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 

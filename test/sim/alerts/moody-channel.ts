@@ -3,7 +3,7 @@ import type { Notifier, SendOutcome, SendRequest } from '../../../src/ports/noti
 import type { Life } from './life.ts'
 import type { Mood } from './month.ts'
 
-/** What a channel's people saw of one alert. */
+/** One alert as the recipients of a channel received it. */
 export type Arrival = {
   readonly channel: string
   readonly run: string
@@ -12,17 +12,17 @@ export type Arrival = {
   readonly severity: string
   readonly edit: boolean
   readonly atMs: number
-  /** The process heard that it arrived. */
+  /** Whether the process got confirmation of the delivery. */
   heard: boolean
-  /** It has noted that, too: to send it again would be wrong. */
+  /** Whether the process has also recorded the delivery, so that sending it again would be a bug. */
   sure: boolean
 }
 export type Seen = Omit<Arrival, 'atMs' | 'heard' | 'sure'> & {
-  /** When the message came to be, by the wall clock. */
+  /** The wall-clock time at which the message was created. */
   readonly createdMs: number
 }
 
-/** A service outside: it outlives the processes that speak to it, and has its moods. */
+/** An external service that outlives the processes that use it, and can be put into a failure mode. */
 export class MoodyService {
   readonly name: string
   readonly edits: boolean
@@ -38,7 +38,7 @@ export class MoodyService {
 const NEVER = new Promise<never>(() => undefined)
 const REFUSED = { ok: false, advice: 'later', mayHaveArrived: false } as const
 
-/** What one process has of a service. */
+/** One process's client for a service. */
 export class MoodyChannel implements Notifier {
   readonly type = 'moody'
   readonly name: string
@@ -46,7 +46,7 @@ export class MoodyChannel implements Notifier {
   readonly #service: MoodyService
   readonly #life: Life
   readonly #arrived: (arrival: Seen) => Arrival
-  /** Arrivals of the call that is under way. */
+  /** The arrivals caused by the call in flight. */
   #open: Arrival[] = []
 
   constructor(service: MoodyService, life: Life, arrived: (arrival: Seen) => Arrival) {

@@ -6,14 +6,14 @@ import type { Life } from './life.ts'
 const ENDED = { ok: false, code: 'closed', sentence: 'the process has ended' } as const
 const FULL = { ok: false, code: 'full', sentence: 'the disk is full' } as const
 
-/** The store as one process sees it: nothing is written once the process has ended, or while the disk is full. */
+/** The store as one process sees it. Nothing is written after the process has ended, or while the disk is full. */
 export class MortalStore implements AlertStore {
   readonly #store: AlertStore
   readonly #life: Life
   readonly #isFull: () => boolean
   readonly #onWork: () => void
 
-  /** `onWork`: called for everything that is to be written. */
+  /** `onWork` is called for every attempted write. */
   constructor(store: AlertStore, life: Life, isFull: () => boolean, onWork: () => void = () => undefined) {
     this.#store = store
     this.#life = life
@@ -27,7 +27,7 @@ export class MortalStore implements AlertStore {
     if (this.#isFull()) return FULL
     if (this.#life.endsAt('before-commit')) return ENDED
     const outcome = await this.#store.accept(incoming, receivedMs)
-    // Written, and nobody heard of it.
+    // The write has succeeded, but the process may crash before it learns that.
     return this.#life.endsAt('after-commit') || !this.#life.alive ? ENDED : outcome
   }
 

@@ -11,7 +11,7 @@ const MAX_MONTHS = 40
 
 type Flaw = (store: MemoryAlertStore) => AlertStore
 
-/** The store with some calls of its rows answered otherwise. */
+/** Returns a flaw that overrides some of the store's row operations. */
 function rowsThat(change: (rows: AlertRows) => Partial<AlertRows>): Flaw {
   return (store) => {
     const rows = new Proxy<AlertRows>(store.rows, {
@@ -28,7 +28,7 @@ function rowsThat(change: (rows: AlertRows) => Partial<AlertRows>): Flaw {
   }
 }
 
-/** What the simulation must notice: each is a way to lose an alert, to send it twice, or to send it in disorder. */
+/** The simulation must detect each of these ways to lose, duplicate or reorder an alert. */
 const MUTANTS: Record<string, Flaw> = {
   'an alert is acknowledged before it is written': (store) => {
     const accept = store.accept.bind(store)

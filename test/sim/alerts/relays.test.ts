@@ -15,7 +15,7 @@ const RETRY_MS = 20_000
 /** More steps than there are in the life of one alert. */
 const MAX_STEPS = 40
 
-/** One of two relays: its disk, and the process that lives on it now. */
+/** One of two relays, with its disk and its current process. */
 class RelaySite {
   readonly store = new MemoryAlertStore()
   life: Life | undefined
@@ -31,7 +31,7 @@ class RelaySite {
     this.#other = other
   }
 
-  /** `downMin`: how long it stays down when it ends; for ever where missing. */
+  /** Starts a process. After a crash it stays down for `downMin`, or permanently if that is undefined. */
   begin(downMin?: number): void {
     const { time } = this.#pair
     const life = new Life(() => {
@@ -62,7 +62,7 @@ class RelaySite {
     this.path.start()
   }
 
-  /** Alertmanager, which sends to each relay by itself until that has it. */
+  /** Imitates Alertmanager, which retries each relay separately until it has accepted the alert. */
   send(update: AlertUpdate): void {
     const { time } = this.#pair
     const { life, path } = this
@@ -73,7 +73,7 @@ class RelaySite {
   }
 }
 
-/** Two relays that get the same hooks and speak to the same people. */
+/** Two relays that receive the same webhooks and notify the same people. */
 class Pair {
   readonly time = new VirtualTime()
   readonly chat = new MoodyService('chat', false)
@@ -137,7 +137,8 @@ describe('two relays', () => {
         killed += 1
         const what = `${point} ${after}: ${pair.received}`
         for (const event of ['firing', 'resolved']) {
-          // Sent whole where it was over before anybody sent it; twice where nobody can know that it was sent.
+          // An alert that ended before it was sent arrives as one message. A duplicate occurs if a delivery cannot be
+          // confirmed.
           expect(pair.times(event), what).toBeLessThanOrEqual(2)
         }
         expect(pair.times('resolved'), what).toBeGreaterThanOrEqual(1)

@@ -12,15 +12,15 @@ import { ProcessClock, VirtualTime } from './virtual-time.ts'
 
 export const MINUTE = 60_000
 const NOTED_MS = MINUTE
-/** After trouble nothing is put off for longer. */
+/** The longest time for which a message may be delayed after a fault. */
 const CALM_AFTER_MS = 25 * MINUTE
-/** In calm times a message leaves within this, by its rate limit. */
+/** Without faults, the rate limit delays a message by at most this long. */
 const PROMPT_MS = 90_000
 
-/** One machine with its disk, the services that it speaks to, and the processes that live on it one after the other. */
+/** One machine with its disk, the services that it uses, and the successive processes that run on it. */
 export class Site {
   readonly time = new VirtualTime(() => this.#works)
-  /** As the process that lives now has it open. */
+  /** The store as opened by the current process. */
   store: AlertStore
   readonly arrivals: Arrival[] = []
   readonly internalErrors: string[] = []
@@ -34,19 +34,19 @@ export class Site {
   readonly #month: Month
   readonly #open: () => AlertStore
   readonly #random = seededRandom(1)
-  /** Transactions; time stands still while there are any. */
+  /** The number of transactions so far. Time does not advance while it keeps growing. */
   #works = 0
-  /** When anything but an alert last happened. */
+  /** The time of the last fault or configuration change. */
   #troubledMs = 0
 
-  /** `open`: opens the disk, which holds what earlier processes wrote. */
+  /** `open` opens the store, which holds what earlier processes wrote. */
   constructor(month: Month, open: () => AlertStore) {
     this.#month = month
     this.#open = open
     this.store = open()
   }
 
-  /** Begins a process; `onEnd` is called when it ends, whatever ended it. */
+  /** Starts a process. `onEnd` is called when it ends for any reason. */
   begin(onEnd: () => void): void {
     const life = new Life(onEnd)
     this.life = life
@@ -78,7 +78,7 @@ export class Site {
     this.path.start()
   }
 
-  /** Ends the process as systemd does. */
+  /** Stops the process as systemd does. */
   async stop(): Promise<void> {
     const { life, path } = this
     if (path === undefined || life?.alive !== true) return
@@ -88,7 +88,7 @@ export class Site {
     life.end()
   }
 
-  /** From now on there are reasons to be late, for a while. */
+  /** Records a disturbance, which excuses late deliveries for a while. */
   troubled(): void {
     this.#troubledMs = this.time.monoMs
   }
@@ -100,7 +100,7 @@ export class Site {
     if (life?.alive === true) path?.reconfigure({ policy: this.#policy(), channels: this.#channels(life) })
   }
 
-  /** Answers whether it is on disk, as a hook would. */
+  /** Accepts alerts as a hook would, and reports whether they were stored. */
   async accept(incoming: readonly Incoming[]): Promise<boolean> {
     const { life, path } = this
     if (path === undefined || life?.alive !== true) return false
@@ -148,7 +148,7 @@ export class Site {
     this.arrivals.push(arrival)
     const look = () => {
       if (!life.alive) return
-      // On a full disk it is noted once there is room again.
+      // On a full disk the delivery is recorded once there is space again.
       if (this.full) this.time.at(this.time.monoMs + NOTED_MS, look)
       else arrival.sure = arrival.heard
     }
@@ -156,7 +156,7 @@ export class Site {
     return arrival
   }
 
-  /** Where nothing has failed since before the message came to be, it must not have waited. */
+  /** Checks that a message was not delayed, unless something has failed since shortly before it was created. */
   #demandPrompt({ run, channel, edit }: Arrival, createdMs: number): void {
     const { time, services, full } = this
     const waitedMs = time.wallMs - createdMs

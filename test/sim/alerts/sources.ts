@@ -10,22 +10,22 @@ import { MINUTE, type Site } from './site.ts'
 
 type Alert = Extract<Happening, { kind: 'alert' }>
 
-/** One firing of an alert, from its begin to its end, as its source knows it. */
+/** One firing of an alert from start to end, as its source knows it. */
 export type Run = {
   readonly id: string
   readonly notice: boolean
-  /** What of it was acknowledged: it must not be lost any more. */
+  /** The statuses that were acknowledged, and therefore must not be lost. */
   readonly accepted: Set<AlertUpdate['status']>
 }
 
 const RETRY_MS = MINUTE
 
-/** The sources of alerts: each says a thing until it is acknowledged, and one thing after the other. */
+/** The sources of alerts. Each sends its updates in order, and repeats an update until it is acknowledged. */
 export class Sources {
   readonly runs = new Map<string, Run>()
   readonly #site: Site
   readonly #firing = new Set<string>()
-  /** What each has to say, in order. */
+  /** The pending updates of each source, in order. */
   readonly #queues = new Map<string, { readonly update: Incoming; readonly run: Run | undefined }[]>()
   #serial = 0
 
@@ -33,7 +33,7 @@ export class Sources {
     this.#site = site
   }
 
-  /** Begins an alert, unless the same fires already. */
+  /** Starts an alert, unless the same alert is already firing. */
   alert(alert: Alert): void {
     const { name, host, source, severity, forMin, louderAfterMin, everyMin } = alert
     const key = `${source}/${name}/${host}`
@@ -42,7 +42,7 @@ export class Sources {
     const { time } = this.#site
     const run = this.#run(false)
     const labels = { alertname: name, host, ...(source === 'own' ? { source: 'proxmox-watchdog' } : {}) }
-    // Another machine has a clock of its own.
+    // An external source has its own clock.
     const clockMs = () => (source === 'own' ? time.wallMs : time.trueMs)
     const startsMs = clockMs()
     let loud: AlertSeverity = severity

@@ -5,22 +5,22 @@ import type { Clock } from '../../../src/ports/clock.ts'
 type Sleeper = { readonly dueMs: number; readonly wake: () => void }
 
 const START_MS = 1_700_000_000_000
-/** Turns of the loop after which nothing is left that waits for no time. */
+/** The number of event loop turns after which all work that does not wait for a timer has finished. */
 const SETTLING_TURNS = 4
 
-/** The time of a site: it passes from one thing that is due to the next. Its wall clock can be set. */
+/** Virtual time that jumps from one timer to the next. Its wall clock can be set. */
 export class VirtualTime {
   monoMs = 0
   wallErrorMs = 0
   #sleepers: Sleeper[] = []
   readonly #activity: () => number
 
-  /** `activity`: a number that grows with what is done; time waits until it stands still. */
+  /** `activity` returns a counter of the work done. Time advances only once the counter stops changing. */
   constructor(activity: () => number = () => 0) {
     this.#activity = activity
   }
 
-  /** By the wall clock of the site, which may be wrong. */
+  /** The time on the site's wall clock, which may be wrong. */
   get wallMs(): number {
     return this.trueMs + this.wallErrorMs
   }
@@ -63,7 +63,7 @@ export class VirtualTime {
   }
 }
 
-/** The clock as one process sees it. Nobody wakes in a process that has ended. */
+/** The clock as one process sees it. Its timers do not fire after the process has ended. */
 export class ProcessClock implements Clock {
   readonly pace = 1
   readonly #time: VirtualTime

@@ -10,12 +10,12 @@ import type { Setup } from '../setup.ts'
 import { lieOf, type PeerLie } from './peer-lie.ts'
 import { readNode } from './world-views.ts'
 
-/** What a node reported, honestly, the last time that it was read: what safety is judged by. */
+/** The last truthful view from a node. The safety checks are based on these. */
 export type HonestReading = { readonly atMonoMs: number; readonly bootId: string; readonly view: NodeView }
 
 /**
- * Reads the world's cluster as the real client does, without HTTP: each node that answers its own view, an unresponsive one
- * nothing, so that its last view grows old. It dies with the process.
+ * Reads the world's cluster as the real client does, but without HTTP. Each responsive node returns its own view, and
+ * the last view of an unresponsive node grows stale. The reader does not survive a restart of the process.
  */
 export class ClusterReader {
   readonly cluster: string
@@ -37,7 +37,7 @@ export class ClusterReader {
     return this.#honest
   }
 
-  /** Reads every node, and answers what the guards are fed of it. */
+  /** Reads every node, and returns the input for the guards. */
   read(policy: Policy, lies: readonly PeerLie[], at: At): Feeds {
     const view = this.#judge(policy, lies, at)
     const peers = view === undefined ? {} : { [this.cluster]: view }
@@ -69,7 +69,7 @@ export class ClusterReader {
     return peersOf(model, hosts, [], { views, cleanStops: goneCleanly(this.#signs), pollMs: this.pollMs })
   }
 
-  /** It was asked and did not answer: what it reported stands, and that it does not respond now. */
+  /** Records that a node did not respond, and keeps its last view. */
   #fail(node: string, at: At): void {
     const view = this.#views.get(node)
     const error = { at, code: 'timeout', sentence: 'It does not answer.' } as const
@@ -85,7 +85,7 @@ function remembered(before: NodeView | undefined, view: NodeView): NodeView {
   }
 }
 
-/** The eyes of a new process on the cluster of the site, where it has one. */
+/** Returns a reader for a new process, or undefined if the site has no cluster. */
 export function openReader(world: World, core: ClusterCore, { peers }: Setup): ClusterReader | undefined {
   return peers === undefined ? undefined : new ClusterReader(world, core, peers.cluster, peers.pollMs)
 }

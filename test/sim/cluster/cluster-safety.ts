@@ -8,8 +8,8 @@ import type { Simulation } from '../simulation.ts'
 const MOVING = ['fence', 'recovery', 'migrate']
 
 /**
- * Why an OFF of this host would break a rule of its cluster: judged by what the nodes reported honestly, and by the world
- * itself. Undefined where it is allowed.
+ * Returns the cluster rule that an OFF of this host would break, or undefined if the OFF is allowed. The result is
+ * based on the nodes' truthful views and on the world itself.
  */
 export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): string | undefined {
   const { reader } = sim
@@ -18,13 +18,13 @@ export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): stri
   const readings = [...reader.honest.values()].filter(
     ({ bootId, atMonoMs }) => bootId === now.bootId && now.monoMs - atMonoMs <= VIEW_FRESH_MS,
   )
-  // Of itself it says nothing that its peers would: only they can see that it is gone.
+  // The host's own view is ignored, because only its peers can see that it is gone.
   const others = readings.filter(({ view }) => view.node !== host.name)
   const quorate = others.filter(({ view }) => view.status?.value.quorate === true)
   const isAlone = found.cluster.nodes.length === 1
   if (!isAlone && quorate.length === 0 && sim.peerLies.length === 0) {
     if (others.length === 0) return 'while no other node has a fresh view'
-    // Without quorum its peers are believed only where nobody else can have it.
+    // Peers without quorum are trusted only if no other node can have quorum.
     const isSettled = (sinceMs: number) => sim.nowMs - sinceMs > VIEW_FRESH_MS + 10_000
     if (found.cluster.nodes.some((node) => node.quorate && isSettled(node.quorumSinceMs)))
       return 'while its peers are cut off from those with quorum'
@@ -36,7 +36,9 @@ export function clusterForbids(sim: Simulation, host: HostPolicy, now: At): stri
   return costs(sim, host) ?? transition(quorate.toSorted((a, b) => b.atMonoMs - a.atMonoMs)[0]?.view, host)
 }
 
-/** By the world: it votes, has done so for longer than a view may be old, and the rest would lose quorum. */
+/**
+ * Forbids the OFF if the host really votes, has done so for longer than a view stays fresh, and is needed for quorum.
+ */
 function costs(sim: Simulation, host: HostPolicy): string | undefined {
   const found = findNode(sim.world, host.name)
   if (found === undefined) return undefined
@@ -46,7 +48,7 @@ function costs(sim: Simulation, host: HostPolicy): string | undefined {
   return rest < neededVotes(cluster) ? 'although it votes and the rest would lose quorum' : undefined
 }
 
-/** By the freshest honest view: HA moves what is not this host's. */
+/** Forbids the OFF if the freshest truthful view shows HA moving a service of another host. */
 function transition(
   view: { readonly ha?: { readonly value: HaValue } } | undefined,
   host: HostPolicy,

@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../../../src/lab/world/index.ts'
 import { SECOND, type Setup } from '../setup.ts'
 
-/** Guests with and without HA on the hosts of the full site, a storage on its NAS, and a QDevice. */
+/** Returns a cluster with HA and non-HA guests on the site's hosts, a storage on its NAS, and a QDevice. */
 function clusterOf(setup: Setup): ClusterSpec {
   const nodes = setup.world.hosts.filter(({ cluster }) => cluster === undefined || cluster === 'main')
   const [first = '', second = '', third = ''] = nodes.map(({ name }) => name)
@@ -17,12 +17,12 @@ function clusterOf(setup: Setup): ClusterSpec {
       { vmid: 102, name: 'own', node: third, onboot: true },
       { vmid: 103, name: 'pinned', node: third, ha: 'started' },
     ],
-    // Nobody reads them here.
+    // This simulation does not read journals.
     journals: false,
   }
 }
 
-/** The same site as nodes of a Proxmox cluster, asked every ten seconds. */
+/** Returns the same site with its hosts as nodes of a Proxmox cluster that is polled every ten seconds. */
 export function withCluster(setup: Setup, over: Partial<ClusterSpec> = {}): Setup {
   const world = { ...setup.world, clusters: [{ ...clusterOf(setup), ...over }] }
   return { ...setup, world, peers: { cluster: 'main', pollMs: 10 * SECOND } }

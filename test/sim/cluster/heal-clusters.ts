@@ -2,7 +2,7 @@ import { feedsOf } from '../../../src/core/state/initial.ts'
 import { act, type World } from '../../../src/lab/world/index.ts'
 import type { Simulation } from '../simulation.ts'
 
-/** Every link is whole again, and every node and guest is as a person wants it. */
+/** Restores every link and the QDevice, ends all maintenance, and arms HA. */
 export function healClusters(world: World): void {
   for (const cluster of world.clusters) {
     cluster.cutLinks.clear()
@@ -15,7 +15,7 @@ export function healClusters(world: World): void {
   }
 }
 
-/** It was stopped cleanly: what comes of it is a person's matter, and recovery leaves it alone. */
+/** Reports whether the host was shut down cleanly, in which case recovery leaves it alone. */
 export function keptDown(sim: Simulation, host: string): boolean {
   if (!sim.running) return false
   return Object.values(feedsOf(sim.state).peers).some((view) => view.cleanStops[host]?.kind === 'shut-down')

@@ -1,8 +1,8 @@
 import type { NodeView } from '../../../src/core/cluster/types.ts'
 
 /**
- * A node whose API reports what is not so. `stale`: what it reported when the lie began, as if it were new. `all-well`: it has
- * quorum and sees everybody. `alone`: it has quorum and sees nobody else.
+ * A node whose API reports a false view. With `stale` it repeats its last view with a new timestamp. With `all-well` it
+ * claims quorum and sees every node. With `alone` it claims quorum and sees no other node.
  */
 export type PeerLie = { readonly node: string; readonly says: 'stale' | 'all-well' | 'alone' }
 

@@ -8,7 +8,7 @@ import { WALL_START } from '../setup.ts'
 
 const DEAD_AFTER_MS = 120_000
 
-/** What a client reads of one node that answers: the parts that guards go by. */
+/** Returns the view that a client reads from a responsive node, limited to the parts that the guards use. */
 export function readNode(world: World, cluster: Cluster, node: ClusterNode, at: At): NodeView {
   const read = <T>(value: T): Read<T> => ({ at, value })
   const { members, quorate } = viewOf(world, cluster, node)

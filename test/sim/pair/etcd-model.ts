@@ -6,12 +6,12 @@ const MAX_OPERATIONS = 128
 
 type Keys = Map<string, { readonly text: string; readonly lease?: string }>
 
-/** etcd as one linearizable thing. test/peers/etcd.test.ts holds it and the real one to the same contract. */
+/** A linearizable model of etcd. test/peers/etcd.test.ts checks it and the real etcd against the same contract. */
 export class EtcdModel {
   isFull = false
   readonly #nowMs: () => number
   #keys: Keys = new Map()
-  /** When each ends. */
+  /** The expiry time of each lease. */
   #leases = new Map<string, number>()
   #granted = 0
   #isDown = false
@@ -24,7 +24,7 @@ export class EtcdModel {
     return this.#isDown
   }
 
-  /** No lease expires without a majority, and each starts afresh with it. */
+  /** No lease expires while etcd has no majority, and every lease is renewed when the majority returns. */
   set isDown(isDown: boolean) {
     this.#expire()
     if (this.#isDown) for (const lease of this.#leases.keys()) this.#leases.set(lease, this.#nowMs() + LEASE_MS)
@@ -36,7 +36,7 @@ export class EtcdModel {
     return JSON.parse(this.#keys.get('live/leader')?.text ?? '{}').name
   }
 
-  /** Answers how to restore it. */
+  /** Takes a backup, and returns a function that restores it. */
   backUp(): () => void {
     const [keys, leases] = [new Map(this.#keys), [...this.#leases.keys()]]
     return () => {
@@ -45,7 +45,7 @@ export class EtcdModel {
     }
   }
 
-  /** As `etcdctl lease revoke` does to the leader. */
+  /** Revokes the leader's lease, as `etcdctl lease revoke` would. */
   depose(): void {
     this.revoke(this.#keys.get('live/leader')?.lease ?? '')
   }

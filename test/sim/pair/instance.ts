@@ -22,12 +22,15 @@ const TIMEOUT_MS = 2_000
 const DEVICE_MS = 200
 const NO_ANSWER = failure('timeout', 'No answer.')
 
-/** One watchdog: the real engine and election on a simulated machine, disk and network. */
+/** One watchdog, with the real engine and election running on a simulated machine, disk and network. */
 export class Instance {
-  /** What it cannot reach: `etcd`, `strip`, `reference:gateway` or a host. With `answers`, etcd hears it but not the reverse. */
+  /**
+   * The targets that the instance cannot reach: `etcd`, `strip`, `reference:gateway` or a host. With `answers`, its
+   * requests reach etcd but the responses are lost.
+   */
   readonly cutFrom = new Set<string>()
   etcdMs = 0
-  /** The next write of rows is given up, and reaches etcd after so long all the same. */
+  /** If set, the next write of rows times out but still reaches etcd after this delay. */
   strayMs: number | undefined
   isRunning = false
   settings: PairSettings
@@ -200,7 +203,7 @@ export class Instance {
     }
   }
 
-  /** A strip without a timer: what comes on again, a watchdog has turned on. */
+  /** Returns a strip without a timer, so an outlet can only come back on because a watchdog turned it on. */
   #strip(clock: Process): PowerDevice {
     const site = this.#site
     const read = (outlet: string): OutletReading => {

@@ -7,7 +7,7 @@ export class Timeline {
   nowMs = 0
   #due: { readonly atMs: number; readonly run: () => void }[] = []
 
-  /** Answers how to call it off. */
+  /** Schedules `run`, and returns a function that cancels it. */
   after(ms: number, run: () => void): () => void {
     const due = { atMs: this.nowMs + ms, run }
     this.#due.splice(this.#due.findLastIndex(({ atMs }) => atMs <= due.atMs) + 1, 0, due)
@@ -16,7 +16,7 @@ export class Timeline {
     }
   }
 
-  /** Lets `ms` pass, or less if `isOver` holds before. Answers whether it does. */
+  /** Advances time by `ms`, or until `isOver` holds. Returns whether it holds. */
   async pass(ms: number, isOver: () => boolean): Promise<boolean> {
     const endMs = this.nowMs + ms
     for (;;) {
@@ -29,7 +29,7 @@ export class Timeline {
   }
 }
 
-/** A machine with clocks of its own, on which one process runs at a time. */
+/** A machine with its own clocks, on which one process runs at a time. */
 export class Machine {
   wallErrorMs: number
   readonly #time: Timeline
@@ -50,7 +50,7 @@ export class Machine {
     return { wallMs: 1.8e12 + nowMs + this.wallErrorMs, bootId: this.#bootId, monoMs: nowMs + this.#monoErrorMs }
   }
 
-  /** Nothing that the process waits for comes any more. */
+  /** Ends the process, so that its timers and pending responses are never delivered. */
   endProcess(): void {
     this.#process = {}
     this.resume()
@@ -61,7 +61,7 @@ export class Machine {
     this.#monoErrorMs = -this.#time.nowMs
   }
 
-  /** `clocksStand`: a paused virtual machine, and not SIGSTOP. */
+  /** Pauses the process. With `clocksStand` the clocks stop too, as in a paused VM. Otherwise it acts like SIGSTOP. */
   pause(clocksStand: boolean): void {
     this.#paused ??= { sinceMs: this.#time.nowMs, clocksStand, held: [] }
   }
@@ -76,7 +76,7 @@ export class Machine {
     for (const run of paused.held) run()
   }
 
-  /** The clock of the process that runs now, and how an answer reaches that process `ms` from now. */
+  /** Returns the clock of the current process, with a method that delivers a response to that process after `ms`. */
   process(): Clock & { arrive<T>(ms: number, answer: () => T): Promise<T> } {
     const process = this.#process
     const deliver = (run: () => void) => {

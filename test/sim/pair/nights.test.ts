@@ -36,7 +36,7 @@ async function night(site: Site, random: () => number): Promise<void> {
   for (let count = 0; count < 6; count += 1) {
     const [name, fault] = pick(Object.entries(FAULTS))
     const strike = (instance: Instance) => {
-      // A story of its own: docs/pair.md, "What it cannot do".
+      // This case has its own story. See "What it cannot do" in docs/pair.md.
       const holdsYes = Object.values(instance.state.commands).some(({ op }) => op === 'off' || op === 'arm')
       if (name === 'paused machine' && holdsYes && !moment?.endsWith('-sent')) return
       site.note(`FAULT on ${instance.name}: ${name}`)

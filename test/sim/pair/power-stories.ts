@@ -18,7 +18,7 @@ async function strikeAt(site: Site, moment: Moment, strike: () => void): Promise
   await site.until(moment, 120_000, site.at(moment, strike))
 }
 
-/** About OFF and ON. */
+/** Stories about turning outlets off and on. */
 export const POWER_STORIES = {
   async 'only the leader cycles a dead host and raises its alerts'(site) {
     await site.open()

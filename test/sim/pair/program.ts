@@ -1,4 +1,4 @@
-// What the simulation runs of the real program. In one module, so that a mutant can stand in for it.
+// The parts of the real program that the simulation runs. They are in one module, so that a mutant can replace them.
 export { DeviceChecks } from '../../../src/engine/device-checks.ts'
 export { DeviceQueues } from '../../../src/engine/device-queues.ts'
 export { Engine } from '../../../src/engine/engine.ts'

@@ -9,7 +9,7 @@ import { Machine, Timeline } from './machine.ts'
 import type * as realProgram from './program.ts'
 
 export type Program = typeof realProgram
-/** Each comes once the other side has done it, and before the instance hears of that. */
+/** Each moment occurs after the remote side has acted, and before the instance receives the response. */
 export type Moment = 'written' | 'arm-sent' | 'off-permitted' | 'off-sent' | 'on-sent'
 
 export const HOSTS = ['pve1', 'pve2', 'pve3']
@@ -54,7 +54,7 @@ export class Site {
   readonly program: Program
   /** How long an OFF takes to land. */
   offLandsMs = 0
-  /** All that left an instance for the strip or a node. `led`: etcd had named it the leader a moment before. */
+  /** Every command sent to the strip or a node. `led` means that etcd had named the sender as leader just before. */
   readonly commands: { by: string; op: string; outlet: string; atMs: number; led: boolean }[] = []
   readonly diary: string[] = []
   readonly #triggers = new Map<Moment, (instance: Instance) => void>()
@@ -64,7 +64,7 @@ export class Site {
     this.program = program
   }
 
-  /** With `a` in the lead, and every grace over. */
+  /** Starts all instances, and waits until `a` leads and every grace period is over. */
   async open(): Promise<void> {
     for (const instance of this.all) {
       instance.start()
@@ -90,14 +90,17 @@ export class Site {
     act(this.world, { kind: 'hang', host })
   }
 
-  /** Hangs pve1, and waits until its OFF has been verified and copied. */
+  /** Hangs pve1, and waits until its OFF has been verified and replicated. */
   async holding(): Promise<void> {
     this.hang()
     await this.until('the OFF', 60_000, () => !this.outlet().on)
     await this.pass(3_000)
   }
 
-  /** Does something to the instance that next comes to this moment. Answers whether that has happened. */
+  /**
+   * Runs `strike` on the next instance that reaches this moment. Returns a function that reports whether that has
+   * happened.
+   */
   at(moment: Moment, strike: (instance: Instance) => void): () => boolean {
     this.#triggers.set(moment, strike)
     return () => !this.#triggers.has(moment)
@@ -158,7 +161,7 @@ export class Site {
     }
   }
 
-  /** Once every fault is over, all hosts come up, nothing stays owed, and no promise was broken on the way. */
+  /** Heals every fault, and checks that all hosts come up, no ON is left pending, and no invariant was broken. */
   async endsWell(): Promise<void> {
     this.heal()
     const isIdle = (each: Instance) =>
@@ -195,7 +198,7 @@ export class Site {
 
 export type Story = (site: Site) => Promise<void>
 
-/** Runs a story. Its failure comes with all that happened. */
+/** Runs a story. If it fails, the latest events are appended to the error. */
 export async function tell(story: Story, program: Program): Promise<void> {
   const site = new Site(program)
   try {

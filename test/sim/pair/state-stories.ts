@@ -12,7 +12,7 @@ const requests = ({ state }: Instance) => Object.keys(state.claims).length
 const doubt = (instance?: Instance) => instance?.state.meta.meta?.forcedDryRun ?? ''
 const MANY = Object.fromEntries(Array.from({ length: 350 }, (_, at) => [`h${at}`, { host: `h${at}`, cycleTimes: [] }]))
 
-/** About rows, the lead, and etcd itself. */
+/** Stories about replicated rows, leadership, and etcd itself. */
 export const STATE_STORIES = {
   async 'an acknowledged request outlives two leaders, and ends on time'(site) {
     await site.open()

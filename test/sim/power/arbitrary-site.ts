@@ -76,7 +76,7 @@ export function begin({ hosts, guests, faults, ...spec }: Site & { batteryS?: nu
   const named = hosts.map(
     (each, index): HostSpec => ({
       ...each,
-      // One that neither starts with power nor by a packet is started by a person alone.
+      // Every host must start either on power or by wake-on-LAN, because otherwise only a person could start it.
       wakes: each.wakes || each.firmware === 'stay-off',
       name: `pve${index + 1}`,
     }),
@@ -85,9 +85,9 @@ export function begin({ hosts, guests, faults, ...spec }: Site & { batteryS?: nu
     const on = named[each.host % named.length]?.name ?? 'pve1'
     return { ...each, id: `qemu/${100 + index}`, host: on, ...(order === undefined ? {} : { order }) }
   })
-  // Enough for a shutdown in order, guests that ignore it and lost actions included.
+  // The battery lasts for an ordered shutdown, even with guests that ignore it and with lost actions.
   const world = { batteryS: 4_800, ...spec, hosts: named, guests: running }
-  // Scattered, so that no action falls every time.
+  // The faults are scattered, so that no action fails every time.
   const fault = (_action: unknown, number: number) =>
     scatter(number) % 3 === 0 ? (faults[number % faults.length] ?? 'none') : 'none'
   const night = new PowerNight({ world, fault, ...(core === undefined ? {} : { core }) })
@@ -95,7 +95,7 @@ export function begin({ hosts, guests, faults, ...spec }: Site & { batteryS?: nu
   return night
 }
 
-/** Everything that befalls the site in three hours. */
+/** Simulates three hours in which the given mishaps occur. */
 export function suffer(night: PowerNight, mishaps: readonly Mishap[]): void {
   const at = new Map<number, (() => void)[]>()
   const plan = (atS: number, act: () => void) => at.set(atS, [...(at.get(atS) ?? []), act])

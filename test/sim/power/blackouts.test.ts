@@ -9,7 +9,7 @@ import { HOUR, MINUTE, night, three } from './story.ts'
 const RUNS = Number(process.env.SIM_RUNS ?? 60)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
-/** pve3 has been ordered down, and pve2 of the same stage still waits for its guest. */
+/** Returns a night in which pve3 has been told to shut down, while pve2 in the same stage still waits for its guest. */
 function midStage(): PowerNight {
   const site = night({ world: { ...three, guests: [{ id: 'qemu/101', host: 'pve2', stopS: 150, onboot: false }] } })
   site.world.mains(false)

@@ -3,7 +3,7 @@ import type { ClusterProgress, HostProgress, PowerOutage } from '../../../src/co
 import { OLD_CEPH_FLAGS } from '../../../src/core/ups/ha/ceph-flags.ts'
 import { about, comesBack, HOUR, haTwo, MINUTE, night, story, three } from './story.ts'
 
-/** As an earlier version would have left its clusters. */
+/** Rewrites the clusters of a power failure as an earlier version would have stored them. */
 function left(outage: PowerOutage, edit: (cluster: ClusterProgress) => ClusterProgress): PowerOutage {
   const clusters = Object.entries(outage.clusters).map(([name, cluster]) => [name, edit(cluster)] as const)
   return { ...outage, clusters: Object.fromEntries(clusters) }

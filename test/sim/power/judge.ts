@@ -3,7 +3,7 @@ import type { PowerOutage } from '../../../src/core/state/features/ups.ts'
 import type { Snapshot, State } from '../../../src/core/state/types.ts'
 import type { PowerWorld } from './power-world.ts'
 
-/** What is wrong with an action at the moment it leaves; `durable` is what a restart would find. */
+/** Returns the rule that an action breaks when it is sent, if any. `durable` is the state that a restart would find. */
 export function judgeAction(
   action: PlanAction,
   state: State,
@@ -44,7 +44,7 @@ function judgeShutdown(
   const runs = before.find(
     ({ host, step }) => step !== 'off' && step !== 'not-off' && world.hosts[host]?.state === 'up',
   )
-  // While HA holds the watchdogs all that is left goes in one moment, and none before another.
+  // While HA holds the watchdogs, all remaining nodes shut down at the same moment.
   const isSameMoment = runs?.shutdownAt !== undefined && runs.shutdownAt.wallMs === part.shutdownAt?.wallMs
   const isTogether = Object.values(outage.clusters).some(
     ({ ha }) => ha === 'refused' || ha === 'quieting' || (ha === 'armed' && isSameMoment),

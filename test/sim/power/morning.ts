@@ -2,7 +2,7 @@ import type { PowerNight } from './power-night.ts'
 
 const MAX_S = 8 * 3_600
 
-/** Heals everything, waits for the end of the failure, and says what is not as it was, or happened and must not. */
+/** Heals every fault, waits for the end of the power failure, and returns all violations and anything not restored. */
 export function trouble(night: PowerNight): readonly string[] {
   const { world } = night
   night.storeOk = true

@@ -1,6 +1,6 @@
 import { edit, type Mutant } from '../mutant.ts'
 
-/** Bugs in the plan for power failures, each of which a story must notice. `first`: the beginning of its name. */
+/** Bugs in the power failure plan, each of which a story must detect. `first` is a prefix of that story's name. */
 export const POWER_MUTANTS: readonly Mutant[] = [
   {
     name: 'a latched FSD is obeyed',
@@ -251,7 +251,7 @@ export const POWER_MUTANTS: readonly Mutant[] = [
         "request.purpose === 'recovery' || request.purpose === 'ups'",
         "request.purpose === 'recovery'",
       ),
-      // A host that seemed dead when the cycle was planned is looked at, whoever asked for it.
+      // A host that seemed dead when the cycle was planned is probed again, no matter who requested the cycle.
       ...edit('power/arbiter.ts', ' || seemsDead(draft, request.target))', ')'),
       ...edit('guards/life.ts', "purposes: ['recovery', 'ups']", "purposes: ['recovery']"),
       ...edit('guards/power.ts', "purposes: ['ups'], check: mayBoot", 'purposes: [], check: mayBoot'),

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { arbitrarySite, begin, suffer } from './arbitrary-site.ts'
 import { trouble } from './morning.ts'
 
-/** More by `SIM_RUNS=20000 SIM_SEED=7`; a failure prints the seed and the shrunken night. */
+/** Run more with `SIM_RUNS=20000 SIM_SEED=7`. A failure prints the seed and the shrunk night. */
 const RUNS = Number(process.env.SIM_RUNS ?? 80)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
@@ -18,7 +18,7 @@ test(
       }),
       { numRuns: RUNS, seed: SEED },
     )
-    // Digging deeper takes its time.
+    // The timeout allows for longer runs.
   },
   60_000 + RUNS * 500,
 )

@@ -110,7 +110,7 @@ about('a short power failure', () => {
       site.run(40)
     }
     expect(site.events.filter(({ code }) => code === 'power-outage-begun')).toHaveLength(1)
-    // The moments of mains do not reset its five minutes.
+    // The brief returns of mains do not reset the stage's five minutes.
     expect(site.has('power-stage-begun')).toBe(true)
     comesBack(site)
   })
@@ -167,7 +167,7 @@ about('a forced shutdown', () => {
     expect(site.until(() => site.has('power-node-off', 'pve1'), 15 * MINUTE)).toBe(true)
     expect(site.has('power-outage-urgent')).toBe(true)
     expect(site.when('power-node-off', 'pve3')).toBeLessThanOrEqual(site.when('power-node-shutting-down', 'pve1'))
-    // The latch stays: nobody restarts upsd.
+    // The flag stays latched, because upsd is not restarted.
     comesBack(site)
     site.run(HOUR)
     expectWhole(site)
@@ -187,7 +187,7 @@ about('a forced shutdown', () => {
     const site = night({ world: { ...three, hosts }, runsHere: 'pve1' })
     for (const unit of Object.values(site.world.units)) unit.fsd = true
     expect(site.until(() => site.world.hosts.pve1?.state === 'off', 15 * MINUTE)).toBe(true)
-    // The primary cuts the UPS, which turns on again. The latch stays.
+    // The primary cuts the output of the UPS, which then turns on again. The flag stays latched.
     for (const name of Object.keys(site.world.hosts)) site.world.switchOutlet(name, false)
     site.run(30)
     for (const name of Object.keys(site.world.hosts)) site.world.switchOutlet(name, true)

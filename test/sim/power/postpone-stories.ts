@@ -5,7 +5,7 @@ import type { StagePolicy } from '../../../src/core/state/ups-policy.ts'
 import type { NightOptions, PowerNight } from './power-night.ts'
 import { about, comesBack, HOUR, MINUTE, night, story, three } from './story.ts'
 
-/** Mains fails at this second of a night. Its stages are due 5 and 15 minutes later. */
+/** Mains fails at this second of a night. The stages are due 5 and 15 minutes later. */
 const FAILED_S = 5 * MINUTE
 
 function onBattery(options: Partial<NightOptions> = {}): PowerNight {

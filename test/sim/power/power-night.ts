@@ -25,15 +25,15 @@ export type NightOptions = {
   readonly fed?: Partial<Record<string, Partial<FedHost>>>
   readonly runsHere?: string
   readonly mode?: 'act' | 'dry-run'
-  /** 0: no meter tells a host that stands by from one that runs. */
+  /** With 0, the meter cannot distinguish a host in standby from a running one. */
   readonly standbyWatts?: number
-  /** What becomes of an action: by its number. */
+  /** Chooses the fault for an action, given its sequence number. */
   readonly fault?: (action: PlanAction, number: number) => 'none' | 'lost' | 'unclear' | 'failed'
-  /** A mutant in place of the real one. */
+  /** A mutant to use instead of the real core. */
   readonly core?: Core
 }
 
-/** The plan for power failures on a small site, second by second of virtual time: the core decides, the world obeys. */
+/** Simulates the power failure plan on a small site, one virtual second at a time. */
 export class PowerNight {
   readonly world: PowerWorld
   readonly events: Event[] = []
@@ -43,7 +43,7 @@ export class PowerNight {
   durable: Snapshot = EMPTY_SNAPSHOT
   state: State
   storeOk = true
-  /** Actions fail no more. */
+  /** Whether fault injection for actions has ended. */
   healed = false
   readonly #options: NightOptions
   readonly #core: Core
@@ -57,12 +57,12 @@ export class PowerNight {
   #boots: Record<string, { at: At; readAt: At }> = {}
   wallJumpMs = 0
   stripResponds = true
-  /** Hosts that our probes do not reach, whatever becomes of them. */
+  /** Hosts that the probes cannot reach, regardless of their state. */
   readonly unreached = new Set<string>()
-  /** What the cluster says besides. */
+  /** Returns overrides for the cluster's view. */
   peersSay: () => Partial<PeersView> = () => ({})
   #away = false
-  /** After a blackout: when it came, and when mains, the watchdog's machine and upsd are back. */
+  /** The time of the last blackout, and the times at which mains, the watchdog's machine and upsd come back. */
   #blackout: { atS: number; mainsAtS: number; watchdogAtS?: number; upsdAtS: number } | undefined
 
   constructor(options: NightOptions) {
@@ -86,7 +86,7 @@ export class PowerNight {
     }
   }
 
-  /** Another process on the same state; with `reboot` on a machine that has rebooted. */
+  /** Starts a new process on the same state. With `reboot`, the machine reboots too. */
   restart({ reboot = false } = {}): void {
     this.#process += 1
     this.#boots = {}
@@ -100,7 +100,7 @@ export class PowerNight {
     this.deliver({ kind: 'fed', feeds: { peers: {}, peersConfigured: ['main'] } })
   }
 
-  /** Another process of a newer version, on what an earlier one has left. */
+  /** Restarts the process on the state that an earlier version would have left. */
   upgrade(left: (outage: PowerOutage) => PowerOutage): void {
     const outages = Object.entries(this.durable.powerOutages).map(([id, outage]) => [id, left(outage)] as const)
     this.durable = { ...this.durable, powerOutages: Object.fromEntries(outages) }
@@ -108,8 +108,8 @@ export class PowerNight {
   }
 
   /**
-   * Everything loses power for `lastsS`. The watchdog and upsd start so many seconds after mains; without `watchdogS` the
-   * watchdog has a supply of its own.
+   * Cuts all power for `lastsS`. The watchdog and upsd start the given number of seconds after mains returns. Without
+   * `watchdogS` the watchdog has its own supply.
    */
   blackout({ lastsS, watchdogS, upsdS = 0 }: { lastsS: number; watchdogS?: number; upsdS?: number }): void {
     const guests = Object.values(this.durable.powerOutages).flatMap((each) =>
@@ -127,7 +127,7 @@ export class PowerNight {
     for (let passed = 0; passed < seconds; passed += 1) this.#second()
   }
 
-  /** Runs until it holds, at most so many seconds; answers whether it did. */
+  /** Runs until the condition holds, for at most `seconds`. Returns whether it holds. */
   until(holds: () => boolean, seconds: number): boolean {
     for (let passed = 0; passed < seconds && !holds(); passed += 1) this.#second()
     return holds()
@@ -146,7 +146,7 @@ export class PowerNight {
     return Object.values(this.state.powerOutages).find(({ phase }) => phase !== 'over')
   }
 
-  /** Orders a postponement as an operator, and returns the answer. */
+  /** Requests a postponement as an operator, and returns the response. */
   postpone(seconds: number): Extract<Effect, { kind: 'answer' }> {
     const effects = this.deliver({ kind: 'operator', order: { by: 'op', order: 'postpone', forMs: seconds * SECOND } })
     const answer = effects.find((effect) => effect.kind === 'answer')
@@ -172,7 +172,7 @@ export class PowerNight {
     return decision.effects
   }
 
-  /** The machine that runs the watchdog goes down and comes back like any other. */
+  /** Reports whether the watchdog's machine is down. It shuts down and boots like any other host. */
   #isAway(): boolean {
     const { mainsAtS, watchdogAtS = -1 } = this.#blackout ?? {}
     if (this.world.nowS === mainsAtS) this.world.mains(true)
@@ -247,7 +247,7 @@ export class PowerNight {
         guest: guest.id,
         name: guest.id.replace('qemu/', 'vm'),
         node: guest.host,
-        // Without quorum nobody's word counts.
+        // Without quorum the state of a guest is unknown.
         ...(world.hosts[guest.host]?.state === 'up' && present >= needed ? { running: guest.running } : {}),
         tags: guest.tags ?? [],
         onboot: guest.onboot !== false,
@@ -361,7 +361,10 @@ export class PowerNight {
     })
   }
 
-  /** Whether the action takes down what has booted since a blackout, although mains has not failed again. */
+  /**
+   * Reports whether the action shuts down something that has booted since a blackout, although mains has not failed
+   * again.
+   */
   #hitsFreshBoot(action: PlanAction): boolean {
     if (this.#blackout === undefined || (action.do !== 'shutdown-node' && action.do !== 'stop-guest')) return false
     const host = this.world.hosts[action.node]

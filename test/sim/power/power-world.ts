@@ -6,11 +6,11 @@ type Host = HostSpec & {
   sinceS: number
   outlet: boolean
   bootedS: number
-  /** It ran when a blackout came, and its firmware restores that state. */
+  /** Whether the host was running when a blackout came, in which case its firmware starts it again. */
   resumes?: boolean
-  /** Its LRM holds the watchdog: it has had services and quorum since it booted. */
+  /** Whether the host's LRM holds the watchdog, which it does once it has had services and quorum since boot. */
   holding: boolean
-  /** Since when it has nothing to do and quorum, by which it counts the rounds until it lets go. */
+  /** The time since which the LRM has had quorum but no services. It releases the watchdog a fixed time after that. */
   idleSinceS?: number | undefined
 }
 type Guest = Omit<GuestSpec, 'lock'> & {
@@ -18,7 +18,7 @@ type Guest = Omit<GuestSpec, 'lock'> & {
   stopsAtS?: number
   startsAtS?: number
   lock: string | undefined
-  /** Its owner starts it once its host is up again. */
+  /** Whether the owner starts the guest once its host is up again. */
   startedByHand?: boolean
 }
 type Unit = {
@@ -31,28 +31,28 @@ type Unit = {
   batteryS?: number
   overloaded?: true
   hidesRuntime?: boolean
-  /** It gives no power, and does not answer, until mains is back. */
+  /** Whether the UPS supplies no power and does not respond until mains is back. */
   dark?: boolean
 }
 
 const BASE = 0.2
-/** Two machines that are switched on within so many seconds trip the UPS. */
+/** Two machines that are switched on within this many seconds trip the UPS. */
 const INRUSH_S = 10
-/** Two looks at the UPS. */
+/** The duration of two UPS polls. */
 const SEEN_S = 10
-/** Standing by, running, and booting with all fans and disks that spin up. */
+/** The power draw in standby, while running, and while booting with all fans and disks spinning up. */
 const WATTS = { off: 3, up: 120, booting: 200 } as const
 const FENCE_AFTER_S = 60
 /**
- * The manager takes a round to drop what is ignored, and an LRM without services lets go after more than 60 rounds of
- * 10 s; of one that is disarmed it takes a round (PVE/HA/LRM.pm).
+ * The manager takes one round to drop ignored services. An LRM without services releases its watchdog after more than
+ * 60 rounds of 10 s, or after one round if HA is disarmed (PVE/HA/LRM.pm).
  */
 const MANAGER_ROUND_S = 10
 const LRM_IDLE_S = 610
 const DISARM_S = 15
 const PAUSE_KILLS_S = 30
 
-/** Hosts, guests, HA and batteries in seconds of virtual time. Keeps what must never happen. */
+/** Simulates hosts, guests, HA and batteries in virtual seconds, and records every violated invariant. */
 export class PowerWorld {
   nowS = 0
   /** When mains last failed. */
@@ -61,7 +61,7 @@ export class PowerWorld {
   readonly guests: Record<string, Guest> = {}
   readonly units: Record<string, Unit> = {}
   readonly spec: WorldSpec
-  /** What HA makes of its services: it runs them, ignores each of them, or was disarmed as a whole. */
+  /** Whether HA manages its services, ignores each of them, or is disarmed as a whole. */
   ha: 'managing' | 'ignoring' | 'disarmed' = 'managing'
   readonly cephFlags = new Set<string>()
   readonly broken: string[] = []
@@ -112,7 +112,9 @@ export class PowerWorld {
     this.#starve()
   }
 
-  /** A guest whose disks stand still for half a minute is as good as dead. */
+  /**
+   * Records a violation if Ceph stays paused for half a minute while a guest runs, because the guest would not survive.
+   */
   #starve(): void {
     const reads = Object.values(this.guests).find(({ running }) => running)
     if (!this.cephFlags.has('pause') || reads === undefined) this.#pausedSinceS = undefined
@@ -169,7 +171,7 @@ export class PowerWorld {
     return state === 'up' || (state === 'going-down' && this.nowS - (this.hosts[name]?.sinceS ?? 0) < 5)
   }
 
-  /** Seconds that the action takes, and what comes of it then. */
+  /** Starts an action. Returns its duration in seconds and a function that completes it. */
   carryOut(action: PlanAction): { readonly afterS: number; readonly end: () => ActionResult } {
     const done: ActionResult = { outcome: 'done', code: 'done', sentence: 'It is done.' }
     const failed = (sentence: string): ActionResult => ({ outcome: 'failed', code: 'refused', sentence })
@@ -284,7 +286,7 @@ export class PowerWorld {
     if (this.hosts[guest.host]?.state === 'up') guest.running = true
   }
 
-  /** With quorum an LRM takes its watchdog for its services, and counts its idle rounds without any. */
+  /** With quorum, an LRM holds its watchdog while it has services, and counts idle rounds while it has none. */
   #followLrms(): void {
     for (const host of Object.values(this.hosts)) {
       if (host.state !== 'up' || !this.#quorate()) continue
@@ -295,7 +297,7 @@ export class PowerWorld {
     }
   }
 
-  /** Without quorum what is left resets itself wherever an LRM holds the watchdog, whatever it is there for. */
+  /** Without quorum, every remaining node whose LRM holds the watchdog resets itself. */
   #fence(): void {
     if (this.#quorate()) {
       this.#noQuorumSinceS = undefined
@@ -316,20 +318,20 @@ export class PowerWorld {
     return present >= needed
   }
 
-  /** What a UPS carries; a machine draws the most while it boots. */
+  /** Returns the load of a UPS. A machine draws the most power while it boots. */
   wattsOn(name: string): number {
     return this.#on(name).reduce((all, { state }) => {
       return all + (state === 'no-power' ? 0 : state === 'off' || state === 'booting' ? WATTS[state] : WATTS.up)
     }, 0)
   }
 
-  /** On battery, and heard for so long since that everybody can have seen it. */
+  /** Reports whether the host's UPS has been visibly on battery for long enough that the watchdog must have noticed. */
   drains(name: string): boolean {
     const unit = this.units[this.hosts[name]?.unit ?? 'rack']
     return unit !== undefined && !unit.mains && (unit.batteryS ?? 0) > SEEN_S
   }
 
-  /** We switch it on: its supply draws a multiple of its power for a moment. */
+  /** Records that the watchdog switches a host on, which causes a brief inrush current. */
   rush(name: string): void {
     const unit = this.units[this.hosts[name]?.unit ?? 'rack']
     if (unit === undefined) return

@@ -7,7 +7,7 @@ const five = NAMES.map((name) => ({ name }))
 const startBy = (...ways: ('firmware' | 'wake' | 'outlet')[]) =>
   Object.fromEntries(NAMES.map((name) => [name, { startBy: ways }]))
 
-/** Minutes from the begin of the return until a host is back. */
+/** Returns the minutes from the start of the restart until a host is back. */
 const backAfter = (site: PowerNight, host: string) =>
   (site.when('power-node-back', host) - site.when('power-returning')) / MINUTE
 
@@ -48,7 +48,7 @@ about('the restart after a power failure', () => {
       site.run(30 * MINUTE)
       site.world.mains(true)
       expect(site.until(() => site.has('power-node-back', 'pve1'), HOUR)).toBe(true)
-      // A switch that is still starting carries none of the first packets.
+      // A network switch that is still booting drops the first packets.
       carriesFromS = site.world.nowS + lateMin * MINUTE
       comesBack(site)
     })

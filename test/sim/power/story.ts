@@ -5,7 +5,7 @@ import type { WorldSpec } from './world-spec.ts'
 
 export type Story = { readonly name: string; readonly run: () => void }
 
-/** Every story; each demands what must hold with the core that it runs under. */
+/** All stories. Each asserts what must hold for the core that it runs with. */
 export const STORIES: Story[] = []
 let core: Core = realCore
 let chapter = ''
@@ -54,12 +54,12 @@ export function night(options: Partial<NightOptions> = {}): PowerNight {
   return made
 }
 
-/** From its very first second. */
+/** Returns a night that is still at its first second. */
 export function begun(options: Partial<NightOptions> = {}): PowerNight {
   return new PowerNight({ world: three, core, ...options })
 }
 
-/** Everything as it was, and nothing happened on the way that must not. */
+/** Checks that everything is restored, and that no invariant was broken. */
 export function expectWhole(site: PowerNight): void {
   const { world } = site
   expect([...site.broken, ...world.broken]).toEqual([])
@@ -76,7 +76,7 @@ export function expectWhole(site: PowerNight): void {
 export function comesBack(site: PowerNight, seconds = 3 * HOUR): void {
   site.world.mains(true)
   site.until(() => site.outage() === undefined, seconds)
-  // HA starts its own once it is armed.
+  // HA starts its guests once it is armed.
   site.run(MINUTE)
   expectWhole(site)
 }

@@ -23,7 +23,7 @@ about('a UPS', () => {
     for (const unit of Object.values(site.world.units)) unit.heard = false
     site.run(20 * MINUTE)
     expect(site.has('power-node-off', 'pve1')).toBe(true)
-    // Its upsd ran on what was shut down: nobody will say that mains is back.
+    // upsd ran on a host that was shut down, so nothing will report that mains is back.
     site.world.mains(true)
     expect(site.until(() => Object.values(site.world.hosts).every(({ state }) => state === 'up'), 6 * HOUR)).toBe(true)
   })
@@ -121,7 +121,7 @@ about('in a power failure,', () => {
     comesBack(site)
   })
 
-  /** pve3 takes no order, and our probes do not reach it from the middle of the power failure on. */
+  /** pve3 refuses to shut down, and becomes unreachable for the probes in the middle of the power failure. */
   const cutOff = () => {
     const hosts = three.hosts.map((host) => ({ ...host, refuses: host.name === 'pve3' }))
     const site = night({ world: { ...three, hosts }, fed: { pve3: { shutdownBy: ['api'] } }, standbyWatts: 0 })

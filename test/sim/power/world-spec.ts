@@ -1,15 +1,15 @@
 export type HostSpec = {
   readonly name: string
-  /** From the order to off; `hangs`: never. */
+  /** The seconds from the shutdown request until the host is off. With `hangs` it never gets there. */
   readonly downS?: number
   readonly hangs?: boolean
   readonly bootS?: number
-  /** What it does when power comes back after it was gone. */
+  /** What the host does when power returns. */
   readonly firmware?: 'on' | 'stay-off'
   /** Whether a magic packet starts it. */
   readonly wakes?: boolean
   readonly unit?: string
-  /** Its API takes no order to shut down. */
+  /** Whether the host's API refuses shutdown requests. */
   readonly refuses?: boolean
 }
 
@@ -18,25 +18,25 @@ export type GuestSpec = {
   readonly host: string
   readonly order?: number
   readonly stopS?: number
-  /** It does not hear a clean shutdown, only the hard stop. */
+  /** Whether the guest ignores a clean shutdown, so that only a hard stop works. */
   readonly ignores?: boolean
   readonly tags?: readonly string[]
   readonly onboot?: boolean
   readonly ha?: boolean
-  /** It is locked from the beginning: whatever is asked of it fails at once. */
+  /** The lock that the guest has from the start, which makes every request fail immediately. */
   readonly lock?: string
-  /** Its shutdown fails at once; a hard stop does not. */
+  /** Whether a clean shutdown fails immediately. A hard stop still works. */
   readonly busy?: boolean
 }
 
 export type WorldSpec = {
   readonly hosts: readonly HostSpec[]
   readonly guests?: readonly GuestSpec[]
-  /** Seconds that the battery lasts at full load; by unit. */
+  /** The seconds that the battery of each UPS lasts at full load. */
   readonly batteryS?: number
-  /** What each UPS can carry; missing where it does not report its load. */
+  /** The capacity of each UPS, or undefined if it does not report its load. */
   readonly nominalWatts?: number
-  /** The charge below which each UPS calls its battery low; otherwise it does so with two minutes left. */
+  /** The charge below which each UPS reports a low battery. By default it does so with two minutes left. */
   readonly lowChargePercent?: number
   readonly qdevice?: boolean
   readonly haWay?: 'disarm' | 'ignore' | 'none'

@@ -3,7 +3,7 @@ import { fullSite, HOUR, MINUTE, SECOND, type Setup, threeHosts } from '../setup
 import type { Simulation } from '../simulation.ts'
 import { demand, demandCut, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
-/** What alerts report to people, and what not. */
+/** Scenarios about what alerts do and do not report. */
 export const alertScenarios: readonly Scenario[] = [
   {
     name: 'alerts: an outage is reported from start to end, with the actions taken',
@@ -34,7 +34,7 @@ export const alertScenarios: readonly Scenario[] = [
   {
     name: 'alerts: a crash right after the commit of an OFF does not lose its notification',
     run: (under) => {
-      // The commits with commands of a cycle: asking, arming, OFF, and what follows; the process dies after each.
+      // Crash after each commit of a cycle that carries commands: identify, arm, OFF and those that follow.
       for (let nth = 0; nth < 5; nth += 1) {
         const sim = site(under)
         sim.crashes.plan({ point: 'after-commit', nth, fate: { downMs: SECOND } })
@@ -233,7 +233,7 @@ export const alertScenarios: readonly Scenario[] = [
     run: (under) => {
       const sim = site(under)
       untilCut(sim)
-      // Every answer says off: no try fails for long enough to be counted.
+      // Every response reads off, so no attempt fails for long enough to be counted.
       sim.mishap({ kind: 'misread', op: 'on', times: 1_000 })
       sim.mishap({ kind: 'late', op: 'on', ms: 14_000, times: 1_000 })
       sim.act({ kind: 'strip-offline', strip: 'strip' })
@@ -367,12 +367,12 @@ export const alertScenarios: readonly Scenario[] = [
   },
 ]
 
-/** What was last reported about an alert. */
+/** Returns the latest description of an alert. */
 function words(sim: Simulation, name: string, subject: string): string {
   return sim.inbox.of(name, subject).at(-1)?.annotations.description ?? 'nothing'
 }
 
-/** The site without one of its strips, and with no host on it. */
+/** Returns the site without one of its strips, and with the hosts on that strip unmapped. */
 function without(setup: Setup, device: string): Setup {
   const hosts = setup.policy.hosts.map((host) => {
     return host.levels.flat().some((ref) => ref.device === device) ? { ...host, levels: [] } : host

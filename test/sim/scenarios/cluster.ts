@@ -4,7 +4,7 @@ import { fullSite, MINUTE, SECOND, threeHosts } from '../setup.ts'
 import type { Simulation } from '../simulation.ts'
 import { demand, demandCut, demandHeld, guardsOf, type Scenario, site, type Under, wait } from './scenario.ts'
 
-/** Three nodes without a QDevice, and HA on none of them. */
+/** Three nodes without a QDevice and without HA. */
 const QUIET: Partial<ClusterSpec> = { qdevice: undefined as never, guests: [] }
 
 function three(under: Under, over: Partial<ClusterSpec> = {}): Simulation {
@@ -13,7 +13,7 @@ function three(under: Under, over: Partial<ClusterSpec> = {}): Simulation {
 
 const nodeOf = (sim: Simulation, name: string) => sim.world.clusters[0]?.nodes.find((node) => node.name === name)
 
-/** To the watchdog it is not responding, whatever it is. */
+/** Makes the host appear unresponsive to the watchdog, whatever its real state. */
 function hide(sim: Simulation, host: string): void {
   for (const channel of ['icmp', 'https:8006']) sim.lies.push({ host, channel, says: 'silence' })
 }
@@ -46,7 +46,7 @@ function seenByPeers(under: Under): void {
   wait(sim, 10 * MINUTE, 'after 15 minutes of it the host is called wedged', () => sim.has('host-wedged', 'pve1'))
 }
 
-/** pve1 is cut off, and by what it reports pve3 is gone. It is the others that have quorum. */
+/** pve1 is isolated and reports that pve3 is gone, but the other two nodes have quorum. */
 function noQuorumNoWord(under: Under): void {
   const sim = three(under, QUIET)
   sim.act({ kind: 'partition', host: 'pve1' })
@@ -71,7 +71,7 @@ function nobodyHasQuorum(under: Under): void {
 
 function staleWords(under: Under): void {
   const sim = three(under, QUIET)
-  // Not the one whose view is believed.
+  // The stale node is not the one whose view is trusted.
   sim.peerLies.push({ node: 'pve3', says: 'stale' })
   sim.runFor(20 * SECOND)
   sim.act({ kind: 'hang', host: 'pve1' })
@@ -86,7 +86,7 @@ function staleWords(under: Under): void {
   demandCut(sim, 0, 'once all agree it is cycled')
 }
 
-/** Seen one way only: pve2 hears pve1 no more, pve3 does. */
+/** A link is cut in one direction, so pve2 no longer sees pve1 but pve3 still does. */
 function oneWay(under: Under): void {
   const sim = three(under, { guests: [] })
   sim.act({ kind: 'partition-from', host: 'pve2', from: 'pve1' })
@@ -103,7 +103,7 @@ function oneWay(under: Under): void {
 
 function unresponsiveEndpoints(under: Under): void {
   const sim = three(under, QUIET)
-  // The view of yesterday: every API stops responding at once, and a minute later the last view is too old.
+  // Every API stops responding at once, so a minute later the last view is stale.
   sim.act({ kind: 'wedge', host: 'pve2' })
   sim.act({ kind: 'wedge', host: 'pve3' })
   sim.act({ kind: 'hang', host: 'pve1' })
@@ -136,7 +136,7 @@ function storageGone(under: Under): void {
   demandCut(sim, 0, 'with its storage back it is cycled')
 }
 
-/** A shared storage that a node itself serves goes with it, and comes back with it. */
+/** A shared storage that a node serves itself fails with that node, and comes back with it. */
 function serverOfStorageHangs(under: Under): void {
   const sim = three(under, { storages: [{ name: 'local' }, { name: 'shared', shared: true, servedBy: 'pve3' }] })
   sim.act({ kind: 'hang', host: 'pve3' })
@@ -145,7 +145,7 @@ function serverOfStorageHangs(under: Under): void {
 
 const of = (...hosts: string[]) => ({ nodes: hosts.map((host) => ({ host })) })
 
-/** Nobody else could say anything of it, before a restart of ours or after it. */
+/** No other node can report on the host, either before or after a restart of the watchdog. */
 function aloneAndHung(under: Under): void {
   const sim = three(under, { ...QUIET, ...of('pve1'), standalone: true })
   sim.act({ kind: 'hang', host: 'pve1' })
@@ -155,7 +155,7 @@ function aloneAndHung(under: Under): void {
   demandCut(sim, 0, 'the only node is cycled', 6 * MINUTE)
 }
 
-/** Only its return brings quorum back. */
+/** Only the return of the hung node restores quorum. */
 function oneOfTwo(under: Under): void {
   const sim = three(under, { ...QUIET, ...of('pve1', 'pve2') })
   sim.act({ kind: 'hang', host: 'pve1' })
@@ -165,7 +165,9 @@ function oneOfTwo(under: Under): void {
   demandHeld(sim, 'pve1', 0, 'shut-down', 20 * MINUTE)
 }
 
-/** The one that answers has lost the other and the QDevice: the other has quorum, and we do not see it either. */
+/**
+ * The responsive node has lost its peer and the QDevice. The peer has quorum, but the watchdog cannot see it either.
+ */
 function oneOfTwoWithQuorum(under: Under): void {
   const sim = three(under, { guests: [], ...of('pve1', 'pve2') })
   sim.act({ kind: 'partition', host: 'pve2' })
@@ -181,7 +183,7 @@ function withoutItsQdevice(under: Under): void {
   demandCut(sim, 0, 'a QDevice that both had lost votes for nobody')
 }
 
-/** The third has been off for long. What it might vote for, it would have to start for. */
+/** The third node has long been off, so it cannot be part of a quorum. */
 function thirdIsOff(under: Under): void {
   const sim = three(under, QUIET)
   sim.act({ kind: 'shutdown', host: 'pve3' })
@@ -190,7 +192,7 @@ function thirdIsOff(under: Under): void {
   demandCut(sim, 0, 'of the two that are left the survivor’s word is enough')
 }
 
-/** Two of three may have quorum where neither we nor the third can see them. */
+/** Two of three nodes may have quorum even though neither the watchdog nor the third node can see them. */
 function twoOfThree(under: Under): void {
   const sim = three(under, QUIET)
   sim.act({ kind: 'hang', host: 'pve1' })
@@ -198,7 +200,7 @@ function twoOfThree(under: Under): void {
   demandHeld(sim, 'pve1', 0, 'peers-unknown', 50 * MINUTE)
 }
 
-/** With this policy the LRM puts itself into maintenance, and the manager says so until the node is back. */
+/** With this policy the LRM enters maintenance by itself, and the manager reports that until the node is back. */
 function rebootHangs(under: Under): void {
   const sim = three(under, { shutdownPolicy: 'migrate' })
   sim.act({ kind: 'break-boot', host: 'pve2', boots: 1 })

@@ -9,7 +9,7 @@ import { fullSite, HOUR, MINUTE, SECOND, type Setup, threeHosts } from '../setup
 import type { Simulation } from '../simulation.ts'
 import { demand, demandCut, demandHeld, guardsOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
-/** Keeps feeding a view of the cluster, as a part that asks the nodes does. */
+/** Keeps feeding a view of the cluster, as the component that polls the nodes does. */
 function feeding(sim: Simulation, view: () => Partial<PeersView> | undefined): void {
   const feed = () => {
     const part = view()
@@ -40,7 +40,7 @@ function peersOf(clusters: readonly string[], view: PeersView | undefined): Reco
   return view === undefined ? {} : Object.fromEntries(clusters.map((cluster) => [cluster, view]))
 }
 
-/** With this view the guard holds; with a clean one the host is cycled. */
+/** Returns a scenario in which the guard holds with this view, and the host is cycled with a clean view. */
 function byView(name: string, guard: string, view: (sim: Simulation) => Partial<PeersView>): Scenario {
   return {
     name,
@@ -148,7 +148,7 @@ const upsScenarios: readonly Scenario[] = (['battery', 'waiting', 'battery, then
   }),
 )
 
-/** Its upsd runs on the very host that has died: nobody will ever say what it runs on. */
+/** upsd runs on the host that has died, so the power source of the UPS stays unknown. */
 const deafScenarios: readonly Scenario[] = [true, false].map((wasHeard) => ({
   name: `ups-unknown: ${wasHeard ? 'last heard on battery' : 'never heard'}, with its upsd on the dead host`,
   run: (under) => {
@@ -253,7 +253,7 @@ const seenScenarios: readonly Scenario[] = [
       const sim = site(under)
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'it is nearly down', () => sim.state.hostsNow.pve1?.failures === 2)
-      // After the third round was asked, and before it is answered.
+      // The probe breaks after the third round has started and before its result arrives.
       sim.runFor(29.8 * SECOND)
       sim.lies.push({ host: 'pve1', channel: 'icmp', says: 'probe-broken' })
       sim.runFor(5 * MINUTE)
@@ -398,7 +398,7 @@ const seenScenarios: readonly Scenario[] = [
   },
 ]
 
-/** Each guard: that it refuses, and that without its reason the host is cycled. */
+/** Scenarios showing that each guard refuses, and that the host is cycled once the reason is gone. */
 export const guardScenarios: readonly Scenario[] = [
   ...viewScenarios,
   ...upsScenarios,

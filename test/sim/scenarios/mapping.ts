@@ -26,7 +26,7 @@ const verify = {
 
 const NAMES = ['pve1', 'pve2', 'pve3']
 
-/** The strip calls its outlets so; the policy feeds the hosts from `first` on. */
+/** Returns a site whose outlets have these names, and whose hosts are mapped to consecutive outlets from `first`. */
 function named(aliases: readonly string[], first = 0): Setup {
   const { world, policy, ...rest } = threeHosts()
   const strips = world.strips.map((strip) => ({ ...strip, outletCount: aliases.length, aliases }))
@@ -34,7 +34,7 @@ function named(aliases: readonly string[], first = 0): Setup {
   return { ...rest, world: { ...world, strips }, policy: { ...policy, hosts } }
 }
 
-/** What the devices themselves say of the configured outlets. */
+/** Scenarios about what the devices report about the configured outlets. */
 const namingScenarios: readonly Scenario[] = [
   {
     name: 'outlet-name-mismatch: no healthy host is cut if outlets were mistakenly numbered from 1',
@@ -105,7 +105,7 @@ const namingScenarios: readonly Scenario[] = [
       untilCut(sim)
       wait(sim, 20 * MINUTE, 'it is back', () => sim.has('host-recovered', 'pve1'))
       sim.runFor(40 * MINUTE)
-      // Hosts that are called as the outlets of others.
+      // These hosts have the same names as the outlets of other hosts.
       const added = ['tower', 'attic'].map((name) => host(name, [], { cluster: 'office' }))
       sim.reload({ ...sim.policy, hosts: [...sim.policy.hosts, ...added] })
       untilCut(sim)
@@ -138,7 +138,7 @@ const namingScenarios: readonly Scenario[] = [
   },
 ]
 
-/** Which outlet feeds which host: proof, and doubt. */
+/** Scenarios in which the mapping of outlets to hosts is verified or doubted. */
 export const mappingScenarios: readonly Scenario[] = [
   ...namingScenarios,
   {

@@ -12,7 +12,7 @@ function switchOrder(
   return { by, order: 'switch', target, goal, reason: 'maintenance work', protected: false, ...over } as const
 }
 
-/** Operators and people at the outlets: their word, and their hand. */
+/** Scenarios about operators' requests and about people who switch outlets by hand. */
 export const peopleScenarios: readonly Scenario[] = [
   {
     name: 'the watchdog never turns on an outlet that a person turned off',
@@ -246,7 +246,7 @@ export const peopleScenarios: readonly Scenario[] = [
     name: 'two supplies: nothing is turned on if a different device responds for the untouched outlet',
     run: (under) => {
       const sim = site(under, fullSite())
-      // It dies before the first OFF; then both devices answer as strangers.
+      // The process crashes before the first OFF, and then both devices report a different identity.
       sim.crashes.plan({ point: 'before-commit', nth: 1, fate: { downMs: 500 } })
       sim.mishap({ kind: 'other-identity', op: 'identify', skip: 2, times: 2 })
       sim.act({ kind: 'hang', host: 'duo' })

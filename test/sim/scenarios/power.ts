@@ -1,7 +1,7 @@
 import { fullSite, HOUR, MINUTE, SECOND, threeHosts } from '../setup.ts'
 import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
-/** What goes wrong between us and the outlets, and that they end on. */
+/** Scenarios in which commands to the outlets go wrong, and the outlets must still end up on. */
 export const powerScenarios: readonly Scenario[] = [
   {
     name: 'a timed-out OFF that lands late is not a failure, and the outlet ends up on',

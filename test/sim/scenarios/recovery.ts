@@ -1,7 +1,7 @@
 import { fullSite, HOUR, MINUTE, SECOND, threeHosts } from '../setup.ts'
 import { demand, demandCut, guardsOf, type Scenario, site, untilCut, wait, withPolicy } from './scenario.ts'
 
-/** The main job: a dead host, its cycle, its return. */
+/** Scenarios in which a dead host is cycled and comes back. */
 export const recoveryScenarios: readonly Scenario[] = [
   {
     name: 'a hung host is cycled with the documented times',
@@ -40,7 +40,7 @@ export const recoveryScenarios: readonly Scenario[] = [
       sim.crash({ downMs: SECOND })
       sim.runFor(HOUR)
       demand(sim, sim.count('cycle-begun', 'pve1') === 5, 'no sixth after a restart either')
-      // A moment of life is no health.
+      // Being alive briefly does not count as sustained health.
       sim.act({ kind: 'heal', host: 'pve1' })
       sim.runFor(2 * MINUTE)
       sim.act({ kind: 'break-boot', host: 'pve1', boots: 3 })
@@ -86,7 +86,7 @@ export const recoveryScenarios: readonly Scenario[] = [
       sim.act({ kind: 'hang', host: 'pve1' })
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.act({ kind: 'heal', host: 'pve1' })
-      // The answer was already on its way: life comes with the next look.
+      // The round's result was already in flight, so only the next probe sees the host alive.
       sim.lies.push({ host: 'pve1', says: 'life' })
       sim.runFor(5 * MINUTE)
       demand(sim, sim.isOn('strip', 0), 'it keeps its power')
@@ -101,7 +101,7 @@ export const recoveryScenarios: readonly Scenario[] = [
       wait(sim, 3 * MINUTE, 'a cycle is planned', () => sim.has('cycle-planned', 'pve1'))
       sim.runFor(29 * SECOND)
       demand(sim, sim.isOn('strip', 0), 'it waits for the answer')
-      // A round is a look as well.
+      // A regular round can serve as the final check.
       wait(sim, 10 * SECOND, 'the next round brings it', () => !sim.isOn('strip', 0))
     },
   },

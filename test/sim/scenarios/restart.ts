@@ -3,7 +3,7 @@ import { demand, demandCut, operationOf, type Scenario, site, untilCut, wait, wi
 
 const IN_1970 = -WALL_START + 10_000
 
-/** Crashes, reboots, clocks, full disks and lost states. */
+/** Scenarios with crashes, reboots, clock changes, full disks and lost state. */
 export const restartScenarios: readonly Scenario[] = [
   {
     name: 'a restart during the off hold resumes with the same hold and the same count',
@@ -247,7 +247,7 @@ export const restartScenarios: readonly Scenario[] = [
       wait(sim, 12 * MINUTE, 'the cycle is done', () => sim.has('cycle-done', 'pve1'))
       sim.act({ kind: 'person-switches', strip: 'strip', outlet: 0, on: false })
       sim.runFor(2 * MINUTE)
-      // Its removal did not reach the disk.
+      // The removal of the breadcrumb did not reach the disk.
       sim.crumbs = crumbs
       sim.crash({ downMs: SECOND })
       sim.runFor(5 * MINUTE)

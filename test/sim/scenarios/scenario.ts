@@ -6,11 +6,11 @@ import { Safety, Violation } from '../safety.ts'
 import { MINUTE, SECOND, type Setup, threeHosts } from '../setup.ts'
 import { Simulation } from '../simulation.ts'
 
-/** One story with a known end. Run with the real core it passes; a mutant makes it throw. */
+/** One story with a known outcome. It passes with the real core, and throws if it detects a mutant. */
 export type Scenario = { readonly name: string; readonly run: (under: Under) => void }
 export type Under = { readonly core: Core; readonly flaws?: EngineFlaws }
 
-/** A site that has been watched long enough for every grace to be over. */
+/** Returns a site that has been monitored until every grace period is over. */
 export function site(under: Under, setup: Setup = threeHosts()): Simulation {
   const sim = new Simulation({ setup, ...under, watch: (each) => new Safety(each) })
   sim.start()
@@ -26,7 +26,7 @@ export function demand(sim: Simulation, is: boolean, rule: string): void {
   if (!is) throw new Violation(`${rule}\n${sim.story(40)}`)
 }
 
-/** Runs until `done`; failing that within `ms` breaks the rule. Answers how long it took. */
+/** Runs until `done`, and returns how long that took. Throws a violation of `rule` after `ms`. */
 export function wait(sim: Simulation, ms: number, rule: string, done: () => boolean): number {
   const from = sim.nowMs
   demand(sim, sim.runUntilTrue(done, ms), `within ${ms / SECOND} s: ${rule}`)
@@ -45,12 +45,12 @@ export function untilCut(sim: Simulation, host = 'pve1', outlet = 0): void {
   wait(sim, MINUTE, 'the hold begins', () => operationOf(sim, host)?.barrier === 'holding')
 }
 
-/** The guards that hold a host back now. */
+/** Returns the guards that currently hold a host. */
 export function guardsOf(sim: Simulation, host: string): string[] {
   return (sim.state.hostsNow[host]?.refusals ?? []).map(({ code }) => code)
 }
 
-/** Demands that a hung host is refused by just this guard, and not cycled. */
+/** Checks that this guard holds a hung host, and that the host is not cycled. */
 export function demandHeld(sim: Simulation, host: string, outlet: number, guard: string, forMs = 6 * MINUTE): void {
   let seen = false
   const endMs = sim.nowMs + forMs

@@ -1,7 +1,7 @@
 import { MINUTE, SECOND, threeHosts } from '../setup.ts'
 import { demand, type Scenario, site, untilCut, wait } from './scenario.ts'
 
-/** Being asked to stop, and being given another configuration, in the midst of a cycle. */
+/** Scenarios in which the daemon is stopped or reloaded in the middle of a cycle. */
 export const stopAndReloadScenarios: readonly Scenario[] = [
   {
     name: 'SIGTERM during the off hold turns the outlet on first if the device has no timer',

@@ -22,7 +22,7 @@ function stormSetup(): Setup {
   }
 }
 
-/** Many hosts unresponsive at once. */
+/** Scenarios in which many hosts stop responding at once. */
 export const stormScenarios: readonly Scenario[] = [
   {
     name: 'storm: if too many hosts fail at once none is cycled, except a single canary after half an hour',

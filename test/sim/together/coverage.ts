@@ -21,7 +21,7 @@ export const FEATURES = [
 ]
 export type Feature = (typeof FEATURES)[number]
 
-/** Work that lasts, and the features that are part of it. */
+/** Long-running work, and the features that are part of it. */
 const OWN: Readonly<Record<string, readonly Feature[]>> = {
   'power failure': ['shutdown', 'return', 'postponement'],
   update: ['update', 'update of two nodes'],
@@ -42,7 +42,7 @@ export class Coverage {
     this.#site = site
   }
 
-  /** Takes a change that was sent, or the code of an event. */
+  /** Records a change that was sent, or the code of an event. */
   note(sign: string): void {
     const operations = Object.values(this.#site.watchdog.daemon?.state().intents ?? {})
     const isRecovery = operations.some(

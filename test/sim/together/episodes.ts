@@ -107,7 +107,7 @@ export async function switchMode(site: Site, mode: Mode, how: 'restart' | 'reloa
   if ((await site.ask('reload', (daemon) => daemon.reload()))?.ok) site.watchdog.mode = site.watchdog.configuredMode
 }
 
-/** A person makes a setting that is not in force yet, and takes it back after `forMs` or leaves it. */
+/** A person applies a setting that is not yet in force, and reverts it after `forMs` if that is given. */
 export async function setByHand(site: Site, setting: Setting, forMs?: number): Promise<void> {
   const { judge } = site
   const kind = (each: Setting) => each.replace(/ \(.*/, '')

@@ -6,7 +6,10 @@ export type Setting = 'HA disarmed (freeze)' | 'HA disarmed (ignore)' | 'noout' 
 /** The watchdog needs this long to learn of a node that has gone, so a loss of quorum within it is not its fault. */
 const UNSEEN_MS = 45_000
 
-/** Proxmox does not say who made a setting, so one that a person makes this long before the watchdog does passes for its own. */
+/**
+ * Proxmox does not record who made a setting, so the watchdog mistakes one made this shortly before its own for its
+ * own.
+ */
 const RACE_MS = 6_000
 
 /** Each change that the watchdog can send, with the changes that undo it. */
@@ -21,11 +24,13 @@ const UNDOING: readonly (readonly [RegExp, RegExp])[] = [
 /** A stage that began in mode `act` is finished and undone after a switch to dry-run, as a power cycle is. */
 const OF_A_STAGE = /shutdown|shut-down|status\/st|\/cluster\/ha\/|noout/
 
-/** Holds the invariants against what the watchdog sends and what becomes of the world. It never reads the daemon's state. */
+/**
+ * Checks the invariants against the watchdog's requests and the state of the world. It never reads the daemon's state.
+ */
 export class Judge {
-  /** What a person has set by hand and not taken back, and when. */
+  /** The settings that a person has made and not reverted, with their times. */
   readonly byHand = new Map<Setting, number>()
-  /** A person has ordered `node-watchdog disarm`, and HA has not been armed after it. */
+  /** Whether a person has run `node-watchdog disarm`, and HA has not been armed since. */
   isDisarmOrdered = false
   /** Hosts on which a person has paused recovery or begun maintenance; `*` for all. */
   readonly held = new Map<string, string>()
@@ -48,7 +53,7 @@ export class Judge {
     this.#ranAtDusk = new Set(site.cluster.guests.filter(({ running }) => running).map(({ vmid }) => vmid))
   }
 
-  /** Something other than the watchdog takes a node away, or arms HA. */
+  /** Records that something other than the watchdog has taken a node down or armed HA. */
   mishap(node?: string): void {
     this.#mishapsMs.push(this.#site.time.nowMs)
     if (node !== undefined) this.#loseGuestsOf(node)
@@ -64,7 +69,7 @@ export class Judge {
     if (this.#site.watchdog.mode === 'dry-run') this.#site.fault('changed in dry-run: a stage has begun')
   }
 
-  /** Judges a change as the watchdog sends it. */
+  /** Checks a change as the watchdog sends it. */
   change(change: string): void {
     const { watchdog, world } = this.#site
     const isUndoing = this.#isUndoing(change)
@@ -83,7 +88,7 @@ export class Judge {
     if (hold) this.#site.fault(`changed during ${hold}: ${change}`)
   }
 
-  /** Judges the world after each of its changes. */
+  /** Checks the world after each of its changes. */
   look(): void {
     for (const { name, quorate, quorumSinceMs, running, selfFences = 0 } of this.#site.cluster.nodes) {
       if (running && !quorate) this.#quorumLostMs.set(name, quorumSinceMs)
@@ -106,7 +111,7 @@ export class Judge {
     ]
   }
 
-  /** Lists what is not as it should be once things are calm. */
+  /** Lists everything that has not been restored at the end of the night. */
   leftOver(): string[] {
     const { world, cluster } = this.#site
     const settings = this.settings()
@@ -127,7 +132,7 @@ export class Judge {
     return [...undone.map((each) => `undid what a person set: ${each}`), ...left.map((each) => `not restored: ${each}`)]
   }
 
-  /** Keeps track of what the watchdog owes. Dry-run does not hold back what restores its own earlier work. */
+  /** Reports whether a change undoes earlier work of the watchdog, which dry-run does not hold back. */
   #isUndoing(change: string): boolean {
     for (const [index, [doing, undoing]] of UNDOING.entries()) {
       const [done, undone] = [doing.exec(change), undoing.exec(change)]

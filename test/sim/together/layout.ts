@@ -1,7 +1,7 @@
 import { LAB_API_TOKEN } from '../../../src/lab/servers/pve/options.ts'
 import type { GuestSpec, ProxmoxVersion, WorldSpec } from '../../../src/lab/world/index.ts'
 
-/** What differs between the sites of the nights. Three nodes carry Ceph; two have no QDevice. */
+/** The differences between the sites. A site with three nodes has Ceph, and one with two nodes has no QDevice. */
 export type Layout = { readonly nodes: readonly string[]; readonly version: ProxmoxVersion }
 export type Mode = 'act' | 'dry-run'
 
@@ -45,7 +45,7 @@ export function worldOf(layout: Layout): WorldSpec {
   }
 }
 
-/** Every feature is on. Waits are short, so that the features meet within an hour. */
+/** Returns a configuration with every feature on. Waits are short, so that the features overlap within an hour. */
 export function configurationOf({ nodes }: Layout, mode: Mode, stateDirectory: string): object {
   return {
     mode,

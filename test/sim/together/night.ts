@@ -8,10 +8,10 @@ import { MINUTE_MS, Site } from './site.ts'
 
 export const THREE_NODES: Layout = { nodes: ['pve1', 'pve2', 'pve3'], version: '9.2' }
 export const TWO_NODES: Layout = { nodes: ['pve1', 'pve2'], version: '9.2' }
-/** Its HA cannot be disarmed. */
+/** This version cannot disarm HA. */
 const OLD_NODES: Layout = { ...THREE_NODES, version: '8.4' }
 
-/** What happens in a night: each episode with the minute at which it begins. */
+/** The episodes of a night, each with the minute at which it begins. */
 export type Script = {
   readonly layout: Layout
   readonly seed?: number
@@ -20,10 +20,10 @@ export type Script = {
   readonly episodes: readonly (readonly [minute: number, play: (site: Site) => unknown])[]
 }
 
-/** The watchdog has read everything once by then. */
+/** By this time the watchdog has read everything once. */
 const DUSK_MS = MINUTE_MS
 
-/** Draws a night. Each kind of episode has its own chance, and all begin within twelve minutes. */
+/** Generates a random night. Each kind of episode has its own probability, and all begin within twelve minutes. */
 export function randomNight(seed: number): Script {
   const random = seededRandom(seed)
   const pick = <T>(...all: readonly T[]) => all[Math.floor(random() * all.length)] as T
@@ -112,7 +112,7 @@ function isIdle({ watchdog: { daemon } }: Site): boolean {
   return (liveRun(state) ?? liveOutage(state) ?? daemon.nodeWatchdogs()?.rows()[0]) === undefined
 }
 
-/** Does what the watchdog leaves to people on purpose, and tells them about. */
+/** Does the work that the watchdog deliberately leaves to people and notifies them of. */
 async function tidyUp(site: Site): Promise<void> {
   for (const {
     name: host,

@@ -61,7 +61,7 @@ export class Site {
     this.api = new PveApi({ ...lab, wall }, { delays: { refusedLoginMs: 0, unreachableMs: 0, lockMs: 0 } })
   }
 
-  /** Lets time pass, or less of it if `isOver` holds earlier. Returns whether it does. */
+  /** Advances time by `ms`, or until `isOver` holds. Returns whether it holds. */
   async pass(ms: number, isOver = () => false): Promise<boolean> {
     const endMs = this.time.nowMs + ms
     const isStartDue = () =>
@@ -71,12 +71,12 @@ export class Site {
     return isOver()
   }
 
-  /** For the people of the night, who live on when the watchdog is killed. */
+  /** Sleeps in virtual time on behalf of a person, so killing the watchdog does not cancel it. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.time.after(Math.round(ms), resolve))
   }
 
-  /** Brings the world up to the present before `work` looks at it or changes it. */
+  /** Advances the world to the present before `work` reads or changes it. */
   atThisMoment<T>(work: () => T): T {
     this.#catchUp()
     return work()
@@ -89,7 +89,7 @@ export class Site {
     return result.ok
   }
 
-  /** Asks the watchdog once it runs. Returns undefined if it is killed before it answers. */
+  /** Sends a request once the watchdog is running. Returns undefined if it is killed before it responds. */
   async ask<T>(what: string, question: (daemon: RunningDaemon) => Promise<T> | undefined): Promise<T | undefined> {
     while (this.watchdog.daemon === undefined) await this.sleep(5_000)
     const { daemon } = this.watchdog
@@ -109,7 +109,7 @@ export class Site {
     this.time.after(forMs, () => {})
   }
 
-  /** Runs `strike` once, when the watchdog next comes to this moment. Undefined takes it back. */
+  /** Runs `strike` once, when the watchdog next reaches this moment. Passing undefined cancels it. */
   at(moment: Moment, strike: (() => void) | undefined): void {
     if (strike === undefined) this.#traps.delete(moment)
     else this.#traps.set(moment, strike)

@@ -16,7 +16,7 @@ import { MINUTE_MS } from './site.ts'
 
 const story = (layout: Script['layout'], ...episodes: Script['episodes']): Script => ({ layout, episodes })
 
-/** Nights that are written down, because they once went wrong or because a mutant needs them. */
+/** Scripted nights, kept because they once failed or because a mutant needs them. */
 export const STORIES = {
   'HA stays disarmed if a timed disarm expires in the middle of the shutdown': story(
     THREE_NODES,

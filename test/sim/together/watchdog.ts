@@ -81,7 +81,7 @@ export class Watchdog {
     daemon.watch()
   }
 
-  /** Like `kill -9`: whatever the process waits for never comes. */
+  /** Kills the process as `kill -9` would, so that its timers and pending responses are never delivered. */
   kill(): void {
     if (this.daemon === undefined) return
     this.daemon = undefined

@@ -23,7 +23,7 @@ const WRITE_MS = 300
 const TIMEOUT_MS = 10_000
 const NEVER = new Promise<never>(() => {})
 
-/** Takes the place of the sockets of one process. Once that has been killed, nothing leaves it and nothing reaches it. */
+/** Replaces the sockets of one process. After the process is killed, nothing is sent or received. */
 export class Wires {
   isAlive = true
   readonly clock: Process
@@ -69,7 +69,7 @@ export class Wires {
     })
   }
 
-  /** It replies at once, because the deadline of a round is a real timer. */
+  /** The probe replies immediately, because the deadline of a round is a real timer. */
   icmp(): Probe {
     return {
       kind: 'icmp',

@@ -8,7 +8,7 @@ import type { UpdateNight } from './update-night.ts'
 const QDEVICE = { qdevice: { algorithm: 'ffsplit', host: 'qnetd' } } as const
 const UNATTENDED = { code: 'unattended-upgrades', blocks: 'upgrade', sentence: 'It is on.' } as const
 
-/** The plan names the objection, and a run stops for it without having touched anything. */
+/** Returns a story in which the plan lists the objection, and a run stops for it without changing anything. */
 function refuses(
   code: string,
   options: SiteOptions,

@@ -8,7 +8,7 @@ import { MINUTE, SECOND } from '../setup.ts'
 import { demandRestored } from './safety.ts'
 import { UpdateNight } from './update-night.ts'
 
-/** More by `SIM_RUNS=2000 SIM_SEED=7`; a failure prints the seed and the shrunken night. */
+/** Run more with `SIM_RUNS=2000 SIM_SEED=7`. A failure prints the seed and the shrunk night. */
 const RUNS = Number(process.env.SIM_RUNS ?? 30)
 const SEED = Number(process.env.SIM_SEED ?? 4711)
 
@@ -33,10 +33,10 @@ const MISHAPS = {
   'the operator aborts': (night) => hasStopped(night.run) || night.order('abort'),
 } satisfies Record<string, (night: UpdateNight, details: Details) => unknown>
 
-/** No reason to call anybody. */
+/** These faults are no reason to alert anyone. */
 const HARMLESS = ['the watchdog is killed', 'the operator aborts']
 
-/** Off the beat of the looks, which the simulation takes in no time. */
+/** The times avoid the moments of the polls, which take no time in the simulation. */
 const upTo = (ms: number) => fc.noBias(fc.nat(ms / SECOND)).map((seconds) => seconds * SECOND + 300)
 
 const arbitraryNight = fc.record({
@@ -90,10 +90,10 @@ test(
   120_000 + RUNS * 1_000,
 )
 
-/** A power failure that does not end calls a person itself, while the update waits. */
+/** A power failure that does not end raises its own alerts while the update waits. */
 const RETURN_ALERTS = ['PowerHostNotBack', 'PowerReturnStuck']
 
-/** A host that has died by itself while the update was not at work on the cluster is recovery's to report. */
+/** Recovery, not the update, reports a host that died while the update was not working on the cluster. */
 function demandAllRuns(night: UpdateNight): void {
   const { sim, run, ranOn } = night
   if (sim.has('power-outage-begun')) night.until('mains', () => sim.has('power-outage-over'))

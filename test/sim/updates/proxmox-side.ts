@@ -45,7 +45,7 @@ export class ProxmoxSide {
   cephChecks: readonly string[] = []
   /** Nodes at which the watchdog has no endpoint. */
   unasked: readonly string[] = []
-  /** Nodes that do not answer the question about their storages. */
+  /** Nodes that do not respond to requests for their storages. */
   storageHangsOn: readonly string[] = []
 
   constructor(sim: Simulation) {

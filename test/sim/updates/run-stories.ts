@@ -5,7 +5,7 @@ import type { Stories } from './stories.ts'
 
 const PVE1 = { only: ['pve1'] }
 
-/** The run as a whole: its order, operators, restarts, recovery and power failures. */
+/** Stories about a whole run: its order, operators, restarts, recovery and power failures. */
 export const runStories: Stories = {
   'hosts are updated one at a time, exactly as planned'(open) {
     const night = open()

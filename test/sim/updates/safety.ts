@@ -5,10 +5,10 @@ import { SECOND } from '../setup.ts'
 import { OWN_ADDRESS } from './site.ts'
 import type { UpdateNight } from './update-night.ts'
 
-/** Corosync takes up to this long to miss a node; nobody can know sooner. */
+/** Corosync takes up to this long to notice a missing node, so the watchdog cannot know sooner. */
 const UNNOTICED_MS = 15 * SECOND
 
-/** What must hold in the world, whatever the watchdog believes, whenever an update acts. */
+/** Checks the real state of the world, regardless of the watchdog's view, whenever an update acts. */
 export function demandSafe(night: UpdateNight, { id, host, work }: UpdateAction): void {
   const { sim, run } = night
   const { nodes, guests, tasks, qdevice, cephFlags } = night.proxmox.cluster
@@ -41,7 +41,7 @@ export function demandSafe(night: UpdateNight, { id, host, work }: UpdateAction)
   }
 }
 
-/** What must hold once a run has ended. */
+/** Checks that everything is restored after a run has ended. */
 export function demandRestored({ proxmox: { cluster }, sim }: UpdateNight): void {
   for (const { name, maintenance } of cluster.nodes) assert(!maintenance, `${name} is left in maintenance`)
   assert.equal(cluster.ha.armed, 'armed', 'HA is left disarmed')

@@ -8,12 +8,12 @@ import type { ClusterSpec } from '../../../src/lab/world/index.ts'
 import { device, host, MINUTE, policyOf, ref, SECOND, type Setup } from '../setup.ts'
 
 export type SiteOptions = {
-  /** Default 3. */
+  /** The number of nodes. The default is 3. */
   readonly nodes?: number
-  /** As in the configuration file. */
+  /** The `updates` section of the configuration file. */
   readonly updates?: object
   readonly cluster?: Partial<ClusterSpec>
-  /** Instead of `GUESTS`. */
+  /** The guests to use instead of `GUESTS`. */
   readonly guests?: readonly GuestSpec[]
   readonly batteryWattHours?: number
   readonly runsOn?: string

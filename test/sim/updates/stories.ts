@@ -8,7 +8,7 @@ import type { SiteOptions } from './site.ts'
 import { twoNodeStories } from './two-node-stories.ts'
 import type { UpdateNight } from './update-night.ts'
 
-/** By name. Each opens its nights itself, on the real core or on a mutant. */
+/** The stories by name. Each opens its own nights, with the real core or with a mutant. */
 export type Stories = Readonly<Record<string, (open: (options?: SiteOptions) => UpdateNight) => void>>
 
 export const STORIES: Stories = {

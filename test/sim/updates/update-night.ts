@@ -35,7 +35,7 @@ export class UpdateNight {
   readonly proxmox: ProxmoxSide
   /** Where each guest ran at the start, by name. */
   readonly ranOn: Readonly<Record<string, string>>
-  /** Every action of the update, in words. */
+  /** A description of every action of the update. */
   readonly actions: string[] = []
   alerts: readonly string[] = []
   patching = false
@@ -72,7 +72,7 @@ export class UpdateNight {
     this.sim.runFor(LOOK_MS)
   }
 
-  /** The newest run, as the disk has it. */
+  /** The newest run, as stored on disk. */
   get run(): UpdateRun {
     return Object.values(this.sim.durable.updateRuns).at(-1) as UpdateRun
   }
@@ -129,7 +129,7 @@ export class UpdateNight {
     return this.until('an end', () => this.run.ended !== undefined || hasStopped(this.run))
   }
 
-  /** It ends, and everything is as it was. */
+  /** Checks that the run finishes and that everything is restored. */
   finishes(guests = this.ranOn): this {
     this.settles()
     assert(this.run.ended, this.#report())
@@ -138,7 +138,7 @@ export class UpdateNight {
     return this
   }
 
-  /** It stops for this reason, and a person is called. */
+  /** Checks that the run stops for this reason and raises an alert. */
   stops(code: string, sentence = /./): this {
     this.settles()
     assert.equal(this.run.paused?.code, code, this.#report())
@@ -202,7 +202,7 @@ export class UpdateNight {
     this.#show(0)
   }
 
-  /** As the engine does it: after progress the next look follows at once. */
+  /** Gives the update its next observation. As in the engine, another one follows immediately after any progress. */
   #show(looks: number): void {
     const { sim } = this
     assert(looks < MAX_LOOKS_AT_ONCE, 'the update goes round in circles')
