@@ -230,7 +230,7 @@ describe.skipIf(why !== '')(`the installer for Proxmox nodes${why}`, () => {
       /no IPv4 address after 30 s\. Check that there is a DHCP server on vmbr0.* Removing the unfinished container/,
     ],
     [
-      'the package cannot be installed, nor the container removed,',
+      'the package cannot be installed, nor the container removed',
       ['apt', 'destroy'],
       /returned an error.*not installed, for the reason above.*protection mode.*could not be removed\. Check: pct config 100/,
     ],
